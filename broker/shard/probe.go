@@ -21,7 +21,7 @@ func (h *Handle) observeStep(r *replica.Ready) {
 		case seglog.OpRestartAt:
 			ops = append(ops, probe.Op{Kind: probe.Restart, Offset: op.Offset})
 		case seglog.OpExpire:
-			ops = append(ops, probe.Op{Kind: probe.Expire, Offset: op.Offset, WallMs: op.Wall})
+			ops = append(ops, probe.Op{Kind: probe.Expire, Offset: op.Offset, WallMs: h.shard.now.Wall})
 		}
 	}
 	var joining []int32

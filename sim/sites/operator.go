@@ -21,9 +21,11 @@ import (
 // Operator runs two sites. All exported fields are required.
 type Operator struct {
 	World *world.World
-	Net   world.Net
-	Clock clock.Clock
-	Rand  *rand.Rand
+	// NewSite returns an empty world on the network of World.
+	NewSite func(name string) *world.World
+	Net     world.Net
+	Clock   clock.Clock
+	Rand    *rand.Rand
 	// Duration is the approximate time for all rounds. There are at least two.
 	Duration time.Duration
 

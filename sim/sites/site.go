@@ -3,7 +3,7 @@
 // step.
 //
 // The clusters share the network of a run, but are not in its history. A reversal truncates committed
-// records on purpose, which the checkers of a single cluster would report.
+// records on purpose, which the checkers of a history would report. Only the checker beliefs observes them.
 package sites
 
 import (
@@ -18,7 +18,6 @@ import (
 
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/mirror"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/workload"
@@ -42,8 +41,7 @@ type site struct {
 }
 
 func (o *Operator) newSite(name string, nodes []world.NodeConfig) *site {
-	w := world.New(world.Config{Timebase: o.World.Timebase(), Streams: o.World.Streams().Sub(name), Trace: o.World.Trace, Event: func(history.Event) {}})
-	w.Fabric, w.Marks = o.World.Fabric, o.World.Marks
+	w := o.NewSite(name)
 	s := &site{name: name, topics: []workload.TopicSpec{{Name: eventsTopic}, {Name: tableTopic, Compacted: true}}}
 	for _, cfg := range nodes {
 		n := w.AddNode(cfg)

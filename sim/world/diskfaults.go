@@ -17,7 +17,7 @@ func (w *World) noteDisk(mark, detail string) {
 		return
 	}
 	if w.cfg.DiskMarked != nil {
-		w.cfg.DiskMarked(w.nodes[i], kind)
+		w.cfg.DiskMarked(w.nodes[i], kind, path)
 	}
 	for _, k := range [...]simfs.Kind{simfs.ReadError, simfs.FlipOnRead, simfs.Rot, simfs.LostWrite, simfs.Misdirect} {
 		if k.String() == kind && w.cfg.DiskStruck != nil {

@@ -31,7 +31,7 @@ type Config struct {
 	// Out is the set of replication rules that are disabled on all nodes.
 	Out guard.Set
 	// DiskMarked is called with the name of each mark of a node's disk, such as "full". It is like DiskStruck otherwise.
-	DiskMarked func(n *Node, mark string)
+	DiskMarked func(n *Node, mark, path string)
 	// DiskStruck is called with the affected file for every failed read and every silent disk
 	// fault. Like the next two callbacks, it may be nil, must not block and must not act on a node.
 	DiskStruck func(n *Node, kind simfs.Kind, path string)

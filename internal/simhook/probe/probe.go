@@ -50,10 +50,19 @@ type State struct {
 	BrokerEpochs  []int64 // of Replicas, according to the metadata
 	Addable       []bool  // whether the metadata shows each of Replicas as available
 	BrokerEpoch   int64   // of this process, or 0
-	ProducersMax  int
-	Dir           string // the log directory
+	Dir           string  // the log directory
+	// ProducerExpirationMs is producer.id.expiration.ms.
+	ProducerExpirationMs int64
 	// Synced reports that the topic's durability is sync.
-	Synced, Compacted, Tiered, Mirrored bool
+	Synced, Compacted, Tiered bool
+	// Rewind is the latest truncation of a mirror topic, or nil.
+	Rewind *Rewind
+}
+
+// Rewind voids the records from Offset on whose leader epoch is at most Epoch.
+type Rewind struct {
+	Offset int64
+	Epoch  int32
 }
 
 // Marks is the part of a State that changes often.
@@ -61,6 +70,7 @@ type Marks struct {
 	Leader, LeaderEpoch, PartitionEpoch int32
 	Leading, Recovering, Truncating     bool
 	Offline                             bool
+	Mirrored                            bool // the topic is a read-only mirror
 	// Start is the first offset on disk. Next is the offset of the next append, and LastEpoch is the
 	// leader epoch of the batch below it, or -1.
 	Start, LastStable, HighWatermark, Durable, Written, Next int64
@@ -83,7 +93,7 @@ const (
 	Append   OpKind = iota + 1 // appends Batches
 	Truncate                   // truncates the log to Offset
 	Restart                    // replaces the log with an empty log at Offset
-	Expire                     // removes the producers that are idle since Offset and the time WallMs
+	Expire                     // at the time WallMs, removes the expired producers that are idle since Offset
 )
 
 // Op is an operation on a log.

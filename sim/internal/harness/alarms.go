@@ -46,8 +46,9 @@ func (d diskRecord) after(mark string, at int64) diskRecord {
 	return d
 }
 
-func (r *run) onDiskMark(n *world.Node, mark string) {
+func (r *run) onDiskMark(n *world.Node, mark, file string) {
 	r.losses.markDisk(n.ID, mark, r.recorder.Now())
+	r.noteFullDisk(n, mark, file)
 }
 
 func (l *losses) markDisk(node int32, mark string, at int64) {

@@ -14,8 +14,10 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/group"
 	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
@@ -32,7 +34,7 @@ func (r *run) newLedger() *truth.Ledger {
 	return truth.New(truth.Config{
 		Decrypt: r.decrypt, Groups: r.plan.Groups, Report: r.falseBelief, CompactedLater: workload.ScratchTopic,
 		Moment:            func(node int32, kind string) { r.trials.Offer(node, kind) },
-		Deleted:           func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
+		Deleted:           r.deleted,
 		TierStart:         r.tierStart,
 		IDExpiration:      r.plan.IDExpiration,
 		ProducerEpochLast: cmp.Or(r.plan.Nodes[0].Tuning.ProducerEpochLast, math.MaxInt16-1),
@@ -43,13 +45,43 @@ func (r *run) newLedger() *truth.Ledger {
 			r.causes.Expired(id)
 			r.recorder.Event(history.Event{Kind: history.EventIDExpired, Node: history.Unknown, Name: id})
 		},
-		MayHaveLost: func(p probe.Partition, synced bool) bool {
-			deleted := slices.ContainsFunc(r.recorder.Topics(), func(t *workload.Topic) bool { return t.ID == p.TopicID && t.Gone() })
-			intact := r.losses.noneOf(PartitionKey{p.Topic, p.Index}, !synced, r.world.Nodes())
-			return deleted || !intact || r.newestImage().Topic(p.TopicID) == nil
-		},
 	})
 }
+
+// deleted implements truth.Config.Deleted. A client knows of a deletion even if the nodes that know it are down.
+func (r *run) deleted(id [16]byte) bool {
+	return r.newestImage().Topic(id) == nil || slices.ContainsFunc(r.recorder.Topics(), func(t *workload.Topic) bool { return t.ID == id && t.Gone() })
+}
+
+// newSite returns the world of another cluster, which has its own ledger. It shares the run's network, and
+// is not in its history.
+func (r *run) newSite(name string) *world.World {
+	ledger := truth.New(truth.Config{
+		Report: r.falseBelief, Now: r.elapsed, ProducerEpochLast: math.MaxInt16 - 1, Expired: func(string) {}, Deleted: func([16]byte) bool { return false },
+	})
+	w := world.New(world.Config{
+		Timebase: r.world.Timebase(), Streams: r.world.Streams().Sub(name), Trace: r.world.Trace, Event: func(history.Event) {},
+		Observe: func(n *world.Node, process int, alive func() bool) probe.Open {
+			return ledger.Observe(truth.Process{Node: n.ID, Number: process, Alive: alive})
+		},
+	})
+	w.Fabric, w.Marks = r.world.Fabric, r.world.Marks
+	w.Emitted = func(n *world.Node, e event.Event) { showEvent(ledger, n, e) }
+	w.WatchDisks(cleanings{ledger})
+	r.wg.Go(func() { checkFilesWhile(w, ledger, r.stop) })
+	return w
+}
+
+// cleanings is a world.DiskWatcher that shows a ledger when a cleaner begins to write.
+type cleanings struct{ ledger *truth.Ledger }
+
+func (w cleanings) Calling(_ *world.Node, c memfs.Call) {
+	if c.Op == memfs.OpCreate && strings.HasSuffix(c.Name, seglog.CleanedSuffix) {
+		w.ledger.Cleaning(path.Base(path.Dir(c.Name)))
+	}
+}
+
+func (cleanings) Synced(*world.Node, string, [][]byte) {}
 
 // decrypt implements truth.Config.Decrypt. A leader that is not ready yet has shown its rings to granted.
 func (r *run) decrypt(batch []byte, p probe.Partition) []byte {
@@ -88,11 +120,23 @@ func (r *run) recordLogs() error {
 	return nil
 }
 
-// checkEvent passes the events of a node that the ledger checks.
-func (r *run) checkEvent(n *world.Node, e event.Event) {
+// showEvent passes an event of a node to its ledger.
+func showEvent(ledger *truth.Ledger, n *world.Node, e event.Event) {
 	switch e := e.(type) {
 	case replica.AnswerRefused:
-		r.ledger.Rejected(n.ID, e.Topic, e.Partition, e.Reason)
+		ledger.Rejected(n.ID, e.Topic, e.Partition, e.Reason)
+	case cleaner.LogCleaned:
+		ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
+			TopicID: e.TopicID, Partition: e.Partition, Dir: e.Dir, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
+			HeldAt: e.HeldAt,
+		})
+	}
+}
+
+// checkEvent passes an event of a node to the checkers.
+func (r *run) checkEvent(n *world.Node, e event.Event) {
+	showEvent(r.ledger, n, e)
+	switch e := e.(type) {
 	case group.GroupDeleted:
 		if strings.HasSuffix(e.Reason, "has no offsets") { // clients record their own deletions
 			r.recorder.Event(history.Event{Kind: history.EventGroupGone, Node: n.ID, Name: e.Group})
@@ -107,10 +151,6 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 		r.surveyor.retries.Store(ReplicaKey{n.ID, PartitionKey{e.Topic, e.Partition}}, e.RetryIn)
 	case cleaner.LogCleaned:
 		r.surveyor.retries.Delete(ReplicaKey{n.ID, PartitionKey{e.Topic, e.Partition}})
-		r.ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
-			TopicID: e.TopicID, Partition: e.Partition, Dir: e.Dir, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
-			HeldAt: e.HeldAt,
-		})
 	}
 }
 
@@ -140,16 +180,23 @@ func (r *run) noteCorruption(kind simfs.Kind, file string) {
 	r.ledger.Corrupted(name)
 }
 
+// noteFullDisk informs the ledger if a mark shows that a disk has had no space for a transaction index.
+func (r *run) noteFullDisk(n *world.Node, mark, file string) {
+	if mark == "full" && path.Ext(file) == seglog.TxnIndexSuffix {
+		r.ledger.IndexRejected(n.ID, path.Base(path.Dir(file)))
+	}
+}
+
 // checkFilesWhile compares the files of one node after another with the truth, until stop is closed.
 // It then checks all nodes.
-func (r *run) checkFilesWhile(stop <-chan struct{}) {
-	nodes := r.world.Nodes()
-	for i := 0; r.world.Sleep(filesEvery, stop); i++ {
+func checkFilesWhile(w *world.World, ledger *truth.Ledger, stop <-chan struct{}) {
+	for i := 0; w.Sleep(filesEvery, stop); i++ {
+		nodes := w.Nodes()
 		n := nodes[i%len(nodes)]
-		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.filledDisks())
+		ledger.CheckFiles(n.ID, n.Disk.Peek())
 	}
-	for _, n := range nodes {
-		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.filledDisks())
+	for _, n := range w.Nodes() {
+		ledger.CheckFiles(n.ID, n.Disk.Peek())
 	}
 }
 
@@ -169,15 +216,11 @@ func (r *run) recordWatermarks(stop <-chan struct{}) {
 
 // mayFillDisks reports whether a disk may become full.
 func (r *run) mayFillDisks() bool {
-	return r.filledDisks() || slices.Contains(r.plan.Faults.Names(), "disk-full")
-}
-
-// filledDisks reports whether a disk has been full, or is so small that it fills without a fault.
-func (r *run) filledDisks() bool {
 	for _, m := range r.world.Marks.All() {
 		if m.Name == "disk.full" && m.Fired > 0 { // an aimed fault need not be one of the plan's
 			return true
 		}
 	}
-	return slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
+	small := slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
+	return small || slices.Contains(r.plan.Faults.Names(), "disk-full")
 }

@@ -166,15 +166,6 @@ func (l *losses) none(os bool) bool {
 	return len(l.lost)+len(l.damaged)+len(l.gaveUp) == 0 && (!os || len(l.power) == 0 && !l.killed)
 }
 
-// noneOf reports whether no replica of a partition has lost data. A kill loses none. A directory that went
-// offline counts for all partitions, because later partitions may have been assigned to it.
-func (l *losses) noneOf(f PartitionKey, os bool, nodes []*world.Node) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	affected := slices.ContainsFunc(nodes, func(n *world.Node) bool { return l.affected(ReplicaKey{n.ID, f}, false, 0) })
-	return !affected && len(l.gaveUp) == 0 && (!os || len(l.power) == 0)
-}
-
 // anyPowerLoss reports whether a node has lost power.
 func (l *losses) anyPowerLoss() bool {
 	l.mu.Lock()
@@ -242,9 +233,8 @@ func (l *losses) all() (list []PartitionKey) {
 
 // EmptyCopy reports whether a node's replica of a partition has no data.
 func EmptyCopy(n *world.Node, f PartitionKey) bool {
-	name := f.Topic + "-" + strconv.Itoa(int(f.Partition))
 	for _, dir := range n.LogDirs() {
-		infos, err := n.Disk.Peek().List(dir + "/" + name)
+		infos, err := n.Disk.Peek().List(dir + "/" + f.Name())
 		if err != nil {
 			continue // not in this directory
 		}
@@ -296,6 +286,7 @@ func (r *run) event(e history.Event) {
 	switch e.Kind {
 	case history.EventPowerLoss:
 		r.losses.powerLoss(e.Node, r.recorder.Now())
+		r.ledger.LostPower(e.Node)
 		r.processEnded(e.Node)
 	case history.EventCrash:
 		r.losses.kill()
@@ -327,6 +318,7 @@ func (r *run) onDiskFault(n *world.Node, kind simfs.Kind, name string) {
 		what = history.EventFlip
 	default:
 		r.losses.damage(n.ID, f)
+		r.ledger.Lost(n.ID, f.Name())
 	}
 	if what == history.EventDamage && r.spared() {
 		r.recordPartitionEvent(history.Event{Kind: what, Node: n.ID, Name: history.SparedCopies}, f)
@@ -350,6 +342,7 @@ func (r *run) directoryGone(n *world.Node, dir string, replaced bool) {
 	r.losses.lose(n.ID, copies, r.recorder.Now())
 	for _, f := range copies {
 		if !replaced {
+			r.ledger.Lost(n.ID, f.Name())
 			r.partitionEvent(history.EventOffline, n.ID, f)
 			continue
 		}

@@ -73,6 +73,7 @@ func (r *run) discard(n *world.Node, f PartitionKey) error {
 		}
 	}
 	r.losses.replaced(n.ID, f, r.recorder.Now())
+	r.ledger.Lost(n.ID, f.Name())
 	r.partitionEvent(history.EventReplaced, n.ID, f)
 	return nil
 }

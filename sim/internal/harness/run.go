@@ -123,7 +123,7 @@ type run struct {
 	doubts   *doubts
 	ledger   *truth.Ledger
 	keys     secrets.Keys
-	metadata *snapshots.Watcher // nil if beliefs are off, or the plan measures memory
+	metadata *snapshots.Watcher // nil if beliefs are off
 	backups  *world.Store       // nil unless planBackups has added backups
 	trials   *trial.Trials      // nil if they are off
 	aimer    *aim.Aimer
@@ -241,7 +241,8 @@ func (r *run) build() (err error) {
 	r.world.Marks.Spans = r.causes.Span
 	r.attachAim()
 	r.attachTrials()
-	if !r.o.Checks.NoBeliefs && !r.plan.MeasuresMemory {
+	r.world.WatchDisks(cleanings{r.ledger})
+	if !r.o.Checks.NoBeliefs {
 		r.metadata = snapshots.Watch(r.world, r.ledger.IsCorrupt, r.falseBelief)
 	}
 	r.shortenLag()

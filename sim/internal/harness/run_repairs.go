@@ -61,6 +61,7 @@ func (r *run) noteRepair(e event.Event) {
 		return b.PartitionKey == f && err == nil && batch.CheckCRC(raw) == nil
 	})
 	if !undetectable && !r.ledger.IsCorrupt(f.Name()) {
+		r.ledger.Repaired(f.Name())
 		r.partitionEvent(history.EventRepaired, history.Unknown, f)
 	}
 }

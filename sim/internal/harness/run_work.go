@@ -83,7 +83,7 @@ func (r *run) work() error {
 		Renewed: r.electUnclean, Schedule: r.schedule,
 	})
 	var faults sync.WaitGroup
-	r.wg.Go(func() { r.checkFilesWhile(r.stop) })
+	r.wg.Go(func() { checkFilesWhile(r.world, r.ledger, r.stop) })
 	r.wg.Go(func() { r.checkPointsWhile(r.stop) })
 	r.wg.Go(func() { r.recordWatermarks(r.stop) })
 	r.wg.Go(func() { r.trials.Run(r.stop) })
@@ -130,8 +130,8 @@ func (r *run) stage(injector *fault.Injector, stop <-chan struct{}) *Stage {
 		},
 		Controller:  func() *world.Node { return r.world.Node(r.leads.controller()) },
 		InOffice:    r.leads.isActive,
-		ForcedAbort: r.ledger.ForcedAbort,
-		Env:         func(name string) *workload.Env { return r.env(name, stop) },
+		ForcedAbort: r.ledger.ForcedAbort, NewSite: r.newSite,
+		Env: func(name string) *workload.Env { return r.env(name, stop) },
 		Kept: func(why string, within time.Duration, topics ...*workload.Topic) {
 			r.promise(within)
 			mark := history.Event{Kind: history.EventKept, Node: history.Unknown, Name: why, DeadlineNs: int64(within)}

@@ -114,9 +114,6 @@ type Plan struct {
 	// Diverges is set if the script often makes a leader lose records that it has appended. The nodes then take
 	// backups, which may have such records.
 	Diverges bool
-	// MeasuresMemory is set if the script checks that the heap does not grow. Metadata snapshots are then not compared
-	// with the log, because that check keeps the whole log in memory.
-	MeasuresMemory bool
 	// Driller is set if the nodes take backups.
 	Driller *driller
 	// Generated is set if the seed has chosen the features.
@@ -170,6 +167,7 @@ type Stage struct {
 	Engine      func(seed uint64, episodes int)   // see run.exerciseEngine
 	Succeeds    func(history.Kind, time.Duration) // see history.EventSucceeds
 	ForcedAbort func(producer int64, epoch int16) // see truth.Ledger.ForcedAbort
+	NewSite     func(name string) *world.World    // see run.newSite
 	schedule    *replay.Schedule
 	track       *replay.Track // the source of Rand
 	Unassigned  *sync.Map     // see surveyor.unassigned

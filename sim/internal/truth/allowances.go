@@ -19,10 +19,8 @@ type allowances struct {
 	// restarted is the highest offset below which a log may not have seen the batches of a transaction.
 	// A transaction that began below it may appear to begin with its first batch from there.
 	restarted int64
-	// outdated is set once a replica may have recovered an earlier state of the forgotten producers.
-	outdated bool
-	// producersMax is the number of producers beyond which a replica may evict any idle producer.
-	producersMax int
+	// outdated is like forgotten for a producer of which a replica may have recovered an earlier state.
+	outdated map[int64]int64
 }
 
 func (p *partition) allowForgetting(producer int64) {
@@ -39,21 +37,26 @@ func (p *partition) allowUncached(producer int64) {
 // producer's last batch, but not the producer (ADR 0075).
 func (r *replica) allowTruncation(to, hw int64) {
 	p := r.p
-	rotted := p.rotsOn(r.Node) > 0
 	below := new(derivation).at(r.tip.at(to - 1))
+	restore := func(producer int64) {
+		p.shortened[producer] = p.ledger.serial
+		if p.rottenIn(r.Node, p.newest.LeaderEpoch) {
+			p.allowUncached(producer)
+		}
+		x, removedBelow := below[producer], max(r.state.Start, p.cleanedBelow)
+		if removedBelow > 0 && (x == nil || x.defining().base < removedBelow) {
+			p.allowForgetting(producer)
+		}
+	}
 	for _, b := range r.tip.since(to) {
-		if b.producer < 0 {
-			continue
+		if b.resets() {
+			for producer := range below { //det:ok fills maps
+				restore(producer)
+			}
+		} else if b.producer >= 0 {
+			restore(b.producer)
 		}
-		p.shortened[b.producer] = p.ledger.serial
-		x := below[b.producer]
-		if rotted {
-			p.allowUncached(b.producer)
-		}
-		if p.compacted || r.state.Start > 0 && (x == nil || x.defining().base < r.state.Start) {
-			p.allowForgetting(b.producer)
-		}
-		if b.marker != undecided && b.first != nil && b.base < hw && (p.compacted || b.first.base < r.state.Start) {
+		if b.marker != undecided && b.first != nil && b.base < hw && (p.cleaned(b.first) || b.first.base < r.state.Start) {
 			p.restarted = max(p.restarted, to)
 		}
 	}
@@ -63,11 +66,11 @@ func (r *replica) allowTruncation(to, hw int64) {
 // transaction whose marker it has cut if the cleaner has removed that transaction's batches.
 func (r *replica) allowCut(before *batch) {
 	p, end := r.p, r.state.Next
-	if p.rotsOn(r.Node) == 0 {
+	if !p.rottenIn(r.Node, p.newest.LeaderEpoch) {
 		return
 	}
 	for _, b := range before.since(end) {
-		if b.marker != undecided && b.first != nil && b.first.base < min(end, p.compactedTo) {
+		if b.marker != undecided && b.first != nil && b.first.base < min(end, p.cleanedBelow) {
 			p.allowForgetting(b.producer)
 			p.restarted = max(p.restarted, end)
 		}
@@ -86,7 +89,7 @@ func (r *replica) allowRestart(at int64) {
 	}
 }
 
-// allowUnsynced allows for a recovered log with durability os. A power loss may have kept the log
+// allowUnsynced allows for a log with durability os after a power loss. That may have kept the log
 // start offset, and lost the deleted batches below it before their producers were saved.
 func (r *replica) allowUnsynced() {
 	p, start := r.p, r.state.Start
@@ -94,7 +97,7 @@ func (r *replica) allowUnsynced() {
 	for _, b := range r.tip.since(0) {
 		if b.producer >= 0 && b.base < start {
 			p.allowForgetting(b.producer)
-			p.outdated = true
+			p.outdated[b.producer] = p.ledger.serial
 		}
 	}
 }
@@ -124,21 +127,6 @@ func (p *partition) allowWithout(tip *batch, offset int64, allow func(producer i
 	}
 	for producer := range later { //det:ok fills a map
 		p.shortened[producer] = p.ledger.serial
-	}
-}
-
-// allowExpiry allows forgetting the producers that have been idle since an offset and a time.
-func (r *replica) allowExpiry(offset, wallMs int64) {
-	for id, x := range r.derived.at(r.tip) { //det:ok fills a map
-		latest := x.latest
-		if n := len(x.batches); n > 0 && r.p.shortened[id] > 0 {
-			latest = x.batches[n-1] // a truncation restores the time of the last cached batch, not that of a later marker
-		}
-		old := min(x.latest.timestamp, latest.timestamp) <= wallMs || r.p.compacted // the cleaner changes the timestamps of batches
-		idle := len(x.batches) == 0 || x.batches[len(x.batches)-1].end <= offset
-		if old && idle || x.defining().serial <= max(r.p.forgotten[id], r.p.uncached[id]) {
-			r.p.allowForgetting(id)
-		}
 	}
 }
 

@@ -211,7 +211,7 @@ func (r *observer) checkAssignment(id string) {
 		return
 	}
 	p.ledger.checks["assignments"]++
-	if why := r.wrongAssignment(id, g, opened); why != "" && !p.mayHaveLost() {
+	if why := r.wrongAssignment(id, g, opened); why != "" {
 		p.violation("wrong-assignment", "the %s group %q on n%d has settled in epoch %d, but %s", g.Type, id, r.Node, g.Epoch, why)
 	}
 }

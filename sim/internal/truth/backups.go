@@ -45,7 +45,7 @@ func (l *Ledger) CheckRestorePoint(point *RestorePoint) {
 	saved, stale, newest := map[*partition]prefix{}, map[*partition]bool{}, int64(0)
 	for _, p := range l.partitions {
 		i := slices.IndexFunc(point.Logs, func(log SavedLog) bool { return log.TopicID == p.TopicID && log.Index == p.Index })
-		if i < 0 || p.imported || p.mirrored {
+		if i < 0 {
 			continue
 		}
 		log := &point.Logs[i]
@@ -60,7 +60,7 @@ func (l *Ledger) CheckRestorePoint(point *RestorePoint) {
 	}
 	for _, p := range l.partitions {
 		due := p.committedBefore(newest, point.TimeMs)
-		if !stale[p] && !saved[p].covers(due) && !p.imported && !p.mayHaveLost() {
+		if !stale[p] && !saved[p].covers(due) && p.unclean < 0 && !l.cfg.Deleted(p.TopicID) {
 			p.violation("incomplete-restore-point", "the restore point %s ends at offset %d, but it must have the committed records below offset %d", point.Name, saved[p].end, due.end)
 		}
 	}
@@ -80,7 +80,7 @@ func (p *partition) tipOf(log *SavedLog) (tip *batch, why string) {
 			continue
 		case h.BaseOffset > next:
 			return nil, fmt.Sprintf("has no batch at offset %d", next)
-		case b == nil, b.crc != h.CRC && !p.compacted && h.Codec != sealedCodec: // the cleaner and a new key rewrite batches
+		case b == nil, b.crc != h.CRC && !p.cleaned(b) && h.Codec != sealedCodec: // the cleaner and a new key rewrite batches
 			return nil, fmt.Sprintf("has a batch at offset %d in epoch %d that no leader has appended", h.BaseOffset, h.LeaderEpoch)
 		case tip != nil && (b.end <= tip.end || b.at(tip.base) != nil && !b.has(tip)):
 			return nil, fmt.Sprintf("has offset %d of epoch %d after offset %d of epoch %d, which that leader never had", h.BaseOffset, h.LeaderEpoch, tip.base, tip.branch.epoch)

@@ -1,6 +1,7 @@
 package truth
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
@@ -34,6 +35,7 @@ func (r *replica) checkBeliefs(before *probe.State, joining []int32) {
 	} else {
 		r.lead(before, joining)
 	}
+	r.noteCaughtUp()
 	if s.LastStable != before.LastStable || s.HighWatermark != before.HighWatermark {
 		r.checkLastStable()
 	}
@@ -48,8 +50,8 @@ func (r *replica) follow(before *probe.State) {
 		list = list[:n]
 	}
 	p.reached[key] = append(list, now)
-	if s.Leader == r.Node || p.mirrored {
-		return // it restarts its log at the end of the tier, or the source decides
+	if s.Leader == r.Node {
+		return // it restarts its log at the end of the tier
 	}
 	if s.Start > before.Start && s.Start > p.startMax && !(s.Tiered && s.Start <= p.committed.end) { // or at the end of the tier
 		p.violation("start-adopted", "n%d raises its log start offset to %d, but no leader had one above %d", r.Node, s.Start, p.startMax)
@@ -59,15 +61,9 @@ func (r *replica) follow(before *probe.State) {
 	}
 	p.ledger.checks["adoptions"]++
 	adopted := prefix{r.tip, s.HighWatermark}
-	if p.committed.covers(adopted) {
-		return
+	if !p.anyCommit(func(c prefix) bool { return c.covers(adopted) }) {
+		p.violation("watermark-adopted", "n%d raises its high watermark to %d in epoch %d, but no leader has committed its records", r.Node, s.HighWatermark, s.LeaderEpoch)
 	}
-	for _, c := range p.commits { //det:ok any match ends the search
-		if c.covers(adopted) {
-			return
-		}
-	}
-	p.violation("watermark-adopted", "n%d raises its high watermark to %d in epoch %d, but no leader has committed its records", r.Node, s.HighWatermark, s.LeaderEpoch)
 }
 
 // lead checks the election, the high watermark and the proposals of a leader.
@@ -93,8 +89,18 @@ func (r *replica) lead(before *probe.State, joining []int32) {
 			p.violation("joins-without-log", "n%d proposes n%d for the ISR in epoch %d, but that incarnation never had its log up to offset %d durably", r.Node, node, s.LeaderEpoch, need.end)
 		}
 	}
-	p.commits[s.LeaderEpoch], p.startMax = hw, max(p.startMax, s.Start)
-	if s.LeaderEpoch >= p.unclean && (hw.end > p.committed.end || hw.end == p.committed.end && hw.tip != nil) {
+	p.startMax = max(p.startMax, s.Start)
+	p.noteCommit(s.LeaderEpoch, hw)
+}
+
+// noteCommit records the high watermark of the leader of an epoch.
+func (p *partition) noteCommit(epoch int32, hw prefix) {
+	if epoch < p.unclean && hw.end > p.commits[epoch].end {
+		p.abandonedAt = p.ledger.serial
+	}
+	p.commits[epoch], p.committedMax = hw, max(p.committedMax, hw.end)
+	hw = p.retained(hw)
+	if epoch >= p.unclean && (hw.end > p.committed.end || hw.end == p.committed.end && hw.tip != nil) {
 		if p.ledger.cfg.NowMs != nil && hw.end > p.committed.end {
 			p.rises = append(p.rises, commit{hw, p.ledger.serial, p.ledger.cfg.NowMs()})
 		}
@@ -153,27 +159,38 @@ func (p *partition) hasReached(node int32, leader *probe.State, log prefix, proc
 	})
 }
 
-// checkElection checks that a new leader has the records that were committed since the latest unclean election.
+// checkElection checks that a new leader has the records that were committed since the latest unclean
+// election. An election is unclean in effect if a fault has removed them from the leader's own replica.
 func (r *replica) checkElection() {
 	p, s := r.p, &r.state
 	p.ledger.checks["elections"]++
-	worst := int32(-1)
-	for epoch, c := range p.commits { //det:ok finds a maximum
-		if epoch >= p.unclean && epoch < s.LeaderEpoch && !(prefix{r.tip, s.Next}).covers(c) {
-			worst = max(worst, epoch)
+	switch epoch := r.missingCommit(s.Next); {
+	case epoch < 0 || epoch > s.LeaderEpoch:
+	case r.mayHaveLost():
+		p.abandon(s.LeaderEpoch)
+	default:
+		p.violation("elected-without-log", "n%d leads epoch %d with a log that ends at offset %d of epoch %d, but epoch %d committed other records up to %d",
+			r.Node, s.LeaderEpoch, s.Next, s.LastEpoch, epoch, p.commits[epoch].end)
+	}
+}
+
+// missingCommit returns the first epoch since the latest unclean election that has committed records that
+// the replica does not have below an offset, or -1.
+func (r *replica) missingCommit(end int64) int32 {
+	p := r.p
+	for _, epoch := range slices.Sorted(maps.Keys(p.commits)) {
+		if epoch >= p.unclean && !(prefix{r.tip, end}).covers(p.retained(p.commits[epoch])) {
+			return epoch
 		}
 	}
-	if worst >= 0 && !p.mayHaveLostSinceElection() {
-		p.violation("elected-without-log", "n%d leads epoch %d with a log that ends at offset %d of epoch %d, but epoch %d committed other records up to %d",
-			r.Node, s.LeaderEpoch, s.Next, s.LastEpoch, worst, p.commits[worst].end)
-	}
+	return -1
 }
 
 // checkTruncation checks that a follower removes only batches that its leader does not have.
 func (r *replica) checkTruncation(to int64) {
 	p := r.p
 	p.ledger.checks["truncations"]++
-	if b, leader := r.tip.at(to), p.leaders[r.state.LeaderEpoch]; b != nil && leader != nil && leader.tip.has(b) && !p.mirrored {
+	if b, leader := r.tip.at(to), p.leaders[r.state.LeaderEpoch]; b != nil && leader != nil && leader.tip.has(b) && !p.isVoid(b) {
 		p.violation("needless-truncation", "n%d truncates its log to offset %d, although the leader of epoch %d has the same batch there", r.Node, to, r.state.LeaderEpoch)
 	}
 }

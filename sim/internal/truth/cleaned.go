@@ -93,42 +93,42 @@ func (log *stored) add(h *records.Batch, offset int64, expires bool) {
 	}
 }
 
-// comparable reports whether the ledger knows all records of a compacted log and their outcomes.
-func (r *replica) comparable(log *stored) bool {
-	p := r.p
-	return p.compacted && !p.opaque && p.committed.covers(prefix{r.tip, log.end}) && p.committed.tip != nil && p.unclean < 0
-}
-
 // checkCleaned checks the premises of compaction. A record may be missing only if it is aborted, if a
 // committed record has replaced it, or if it is a tombstone and no older record of its key is left. A
 // marker may be missing only if no batch of its transaction is left.
 func (r *replica) checkCleaned(log *stored) {
 	p := r.p
-	if !r.comparable(log) {
+	if p.opaque {
 		return
 	}
 	p.ledger.checks["cleaned-logs"]++
 	r.checkLastBatches(log)
-	outcomes, newest := p.survivors(log.start)
+	lineages := p.lineages(log.start)
 	left := map[string]int64{} // the latest record of each key so far, unless it is a tombstone
 	for _, b := range log.path {
 		if kept := log.remains[b.first]; b.marker != undecided && kept != nil && !log.records[b.base] {
 			p.violation("marker-dropped", "n%d has the batch at offset %d, but not its %s marker at offset %d", r.Node, kept.base, b.marker, b.base)
 		}
-		if b.first != nil && outcomes[b.first] == aborted {
+		if slices.ContainsFunc(lineages, func(h lineage) bool { return h.aborts(b) }) {
 			continue
 		}
 		for i := range b.records {
 			one := &b.records[i]
 			older, revived := left[one.key]
+			newest := int64(-1)
+			for _, h := range lineages {
+				if h.last.has(b) {
+					newest = max(newest, h.newest[one.key])
+				}
+			}
 			switch {
 			case one.offset < log.start || one.keyless:
 			case log.records[one.offset] && one.tombstone:
 				delete(left, one.key)
 			case log.records[one.offset]:
 				left[one.key] = one.offset
-			case newest[one.key] > one.offset:
-			case !one.tombstone || newest[one.key] < one.offset:
+			case newest > one.offset:
+			case !one.tombstone || newest < one.offset:
 				p.violation("record-dropped", "n%d has removed offset %d, although no committed record replaces its key %q", r.Node, one.offset, one.key)
 			case revived:
 				p.violation("tombstone-dropped", "n%d has removed the tombstone at offset %d, but has the record of its key %q at offset %d", r.Node, one.offset, one.key, older)
@@ -147,7 +147,7 @@ func (r *replica) checkLastBatches(log *stored) {
 	producers := r.derived.at(r.tip)
 	for _, id := range slices.Sorted(maps.Keys(producers)) {
 		batches := producers[id].batches
-		if len(batches) == 0 || len(producers) > p.producersMax {
+		if len(batches) == 0 {
 			continue
 		}
 		if b := batches[len(batches)-1]; b.base >= log.start && b.end <= log.end && b.serial > max(p.forgotten[id], p.uncached[id]) && !log.headers[b] {
@@ -156,21 +156,42 @@ func (r *replica) checkLastBatches(log *stored) {
 	}
 }
 
-// survivors returns the outcomes of the transactions by their first batches, and the offset of each
-// key's newest record that has taken effect. It reads the committed batches from an offset on.
-func (p *partition) survivors(from int64) (outcomes map[*batch]outcome, newest map[string]int64) {
-	outcomes, newest = map[*batch]outcome{}, map[string]int64{}
-	for b := p.committed.last(); b != nil && b.end > from; b = b.previous() {
+// lineage describes the records on the path to a batch, from some offset on.
+type lineage struct {
+	last     *batch
+	outcomes map[*batch]outcome // by the first batch of a transaction
+	newest   map[string]int64   // the offset of each key's newest record that has taken effect
+}
+
+// lineageOf reads the path to last from an offset on.
+func lineageOf(last *batch, from int64) lineage {
+	h := lineage{last, map[*batch]outcome{}, map[string]int64{}}
+	for b := last; b != nil && b.end > from; b = b.previous() {
 		if b.marker != undecided && b.first != nil {
-			outcomes[b.first] = b.marker
+			h.outcomes[b.first] = b.marker
 		}
-		if b.first == nil || outcomes[b.first] == committed {
+		if b.first == nil || h.outcomes[b.first] == committed {
 			for i := range b.records {
 				if one := &b.records[i]; !one.keyless {
-					newest[one.key] = max(newest[one.key], one.offset)
+					h.newest[one.key] = max(h.newest[one.key], one.offset)
 				}
 			}
 		}
 	}
-	return outcomes, newest
+	return h
+}
+
+// aborts reports whether the lineage has aborted the transaction of a batch.
+func (h *lineage) aborts(b *batch) bool { return h.outcomes[b.first] == aborted && h.last.has(b) }
+
+// lineages returns the logs that leaders have committed. There are several if committed records were lost,
+// and a cleaner may have relied on any of them.
+func (p *partition) lineages(from int64) (list []lineage) {
+	for _, epoch := range slices.Backward(slices.Sorted(maps.Keys(p.commits))) {
+		last := p.commits[epoch].last()
+		if last != nil && !slices.ContainsFunc(list, func(h lineage) bool { return h.last.has(last) }) {
+			list = append(list, lineageOf(last, from))
+		}
+	}
+	return list
 }

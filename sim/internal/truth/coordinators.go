@@ -32,10 +32,9 @@ const noProducer = -1
 type coordination struct {
 	tip *batch
 	probe.Coordinator
-	written    map[probe.OffsetKey]int64 // the position of each pending offset's record
-	traits     map[string]traits         // by group
-	topologies map[string]bool           // the streams groups that have one
-	details    map[named]details         // by member
+	written map[probe.OffsetKey]int64 // the position of each pending offset's record
+	traits  map[string]traits         // by group
+	details map[named]details         // by member
 }
 
 // advance moves the state to a tip. It continues from the previous call if possible.
@@ -46,7 +45,6 @@ func (c *coordination) advance(topic string, tip *batch) {
 	} else {
 		c.Offsets, c.Transactions, c.written = map[probe.OffsetKey]probe.Offset{}, map[string]probe.Transaction{}, map[probe.OffsetKey]int64{}
 		c.Groups, c.traits, c.details = map[string]probe.Group{}, map[string]traits{}, map[named]details{}
-		c.topologies = map[string]bool{}
 	}
 	for _, b := range tip.since(from) {
 		if b.marker != undecided {
@@ -146,7 +144,7 @@ func transactionOf(r *record) (id string, x *probe.Transaction, ok bool) {
 // readable reports whether all records of the replica's coordinator are known.
 func (r *replica) readable() bool {
 	p := r.p
-	return (p.Topic == offsetsTopic || p.Topic == transactionsTopic) && !p.opaque && !p.imported && (r.state.Next == 0 || r.tip != nil && r.tip.branch.whole)
+	return (p.Topic == offsetsTopic || p.Topic == transactionsTopic) && !p.opaque && (r.state.Next == 0 || r.tip.whole())
 }
 
 // Serving implements probe.Observer. It compares the coordinator's memory with its log. Both include

@@ -31,7 +31,7 @@ type located struct {
 // checkWrite checks a batch that a leader appends.
 func (r *replica) checkWrite(b *batch) {
 	p, l := r.p, r.p.ledger
-	if b.marker != undecided && b.first != nil && !p.mirrored {
+	if b.marker != undecided && b.first != nil && !r.state.Mirrored { // a mirror copies the markers of its source
 		r.checkMarker(b)
 	}
 	r.checkRemovals(b)
@@ -96,11 +96,11 @@ func (r *replica) checkMarker(b *batch) {
 	if l.forced[decision{b.producer, b.producerEpoch, b.marker}] {
 		return
 	}
-	if slices.ContainsFunc(l.decisions[decision{b.producer, b.producerEpoch, b.marker}], func(at located) bool { return at.p.isCommitted(at.b) }) {
+	if slices.ContainsFunc(l.decisions[decision{b.producer, b.producerEpoch, b.marker}], func(at located) bool { return at.p.wasCommitted(at.b) }) {
 		return
 	}
 	if !slices.ContainsFunc(l.partitions, func(p *partition) bool {
-		return p.Topic == transactionsTopic && (p.opaque || p.imported || p.mayHaveLost())
+		return p.Topic == transactionsTopic && (p.opaque || p.corrupt())
 	}) {
 		r.p.violation("undecided-marker", "n%d appends the %s marker of producer %d/%d at offset %d, but no coordinator has committed that decision",
 			r.Node, b.marker, b.producer, b.producerEpoch, b.base)
@@ -112,12 +112,20 @@ func (r *replica) checkMarker(b *batch) {
 func (r *replica) checkCompletion(id string, producer int64, completion *batch) {
 	l := r.p.ledger
 	decided := findTransaction(completion, id, func(x *probe.Transaction) bool { return x.State == statePrepareCommit || x.State == statePrepareAbort })
-	if decided == nil || r.p.newest.LeaderEpoch > r.state.LeaderEpoch && !r.p.isCommitted(decided) { // a replaced coordinator decides nothing
+	if decided == nil || r.p.newest.LeaderEpoch > r.state.LeaderEpoch && !r.p.wasCommitted(decided) { // a replaced coordinator decides nothing
 		return
+	}
+	if r.p.unclean >= 0 || r.p.corrupt() {
+		return // the coordinator may have forgotten some partitions
 	}
 	l.checks["completions"]++
 	for _, p := range l.partitions {
-		if first := p.committed.last().openOf(producer); first != nil && first.serial < decided.serial && !p.mayHaveLost() && !r.p.mayHaveLost() {
+		first := p.committed.last().openOf(producer)
+		if first == nil || first.serial > decided.serial || first.serial <= p.abandonedAt {
+			continue
+		}
+		mirrored := slices.ContainsFunc(p.replicas, func(r *replica) bool { return r.state.Mirrored }) // it has the producer IDs of its source
+		if !mirrored && !l.cfg.Deleted(p.TopicID) {
 			p.violation("completed-without-marker", "n%d completes the transaction of %q, producer %d, but its batch at offset %d has no committed marker", r.Node, id, producer, first.base)
 		}
 	}

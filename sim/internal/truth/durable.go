@@ -146,7 +146,7 @@ func (r *replica) checkRecoveredState(log *Recovered, tip *batch) {
 	if log.Start > r.state.Start && !log.Damaged { // with durability os, a power loss may remove the first segment
 		p.violation("start-recovered", "a power loss now would raise the log start offset of n%d from %d to %d", r.Node, r.state.Start, log.Start)
 	}
-	if tip == nil && log.End > log.Start && !p.imported {
+	if tip == nil && log.End > log.Start {
 		p.violation("unknown-batch", "a power loss now would leave the log of n%d at offset %d in epoch %d, where no leader ended a batch", r.Node, log.End, log.LastEpoch)
 	}
 	r.checkEpochs(log.Epochs, tip, log.Start)

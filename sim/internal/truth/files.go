@@ -32,9 +32,8 @@ type files struct {
 	snapshotAt int64
 }
 
-// CheckFiles compares the files of a node's open replicas with the history. full is true if the disk
-// may have been full, so that index entries may be waiting in memory.
-func (l *Ledger) CheckFiles(node int32, disk vfs.FS, full bool) {
+// CheckFiles compares the files of a node's open replicas with the history.
+func (l *Ledger) CheckFiles(node int32, disk vfs.FS) {
 	l.mu.Lock()
 	var list []*replica
 	for _, p := range l.partitions {
@@ -46,7 +45,7 @@ func (l *Ledger) CheckFiles(node int32, disk vfs.FS, full bool) {
 	}
 	l.mu.Unlock()
 	for _, r := range list {
-		r.checkFiles(disk, full)
+		r.checkFiles(disk)
 	}
 }
 
@@ -60,7 +59,7 @@ func (r *replica) stable() bool {
 func (r *replica) withFiles(disk vfs.FS, check func(f *files, end int64)) {
 	p, l := r.p, r.p.ledger
 	l.mu.Lock()
-	before, cuts, stable, logs := r.state, r.cuts, r.stable(), (p.compacted || p.transactional) && !p.mirrored
+	before, cuts, stable, logs := r.state, r.cuts, r.stable(), p.keyed || p.transactional
 	l.mu.Unlock()
 	if !stable {
 		return
@@ -68,13 +67,13 @@ func (r *replica) withFiles(disk vfs.FS, check func(f *files, end int64)) {
 	f, ok := readFiles(disk, path.Join(before.Dir, p.name), logs) // without the lock, which the disk's faults need
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !ok || !r.stable() || r.cuts != cuts || r.state.Dir != before.Dir || r.tip == nil || !r.tip.branch.whole {
+	if !ok || !r.stable() || r.cuts != cuts || r.state.Dir != before.Dir || !r.tip.whole() {
 		return
 	}
 	check(&f, min(before.HighWatermark, before.Written))
 }
 
-func (r *replica) checkFiles(disk vfs.FS, full bool) {
+func (r *replica) checkFiles(disk vfs.FS) {
 	r.withFiles(disk, func(f *files, end int64) {
 		r.p.ledger.checks["files"]++
 		r.checkEpochsFile(string(f.epochs), end)
@@ -82,7 +81,7 @@ func (r *replica) checkFiles(disk vfs.FS, full bool) {
 			r.checkSnapshot(f.snapshot, f.snapshotAt)
 		}
 		if log, ok := r.readLog(f.segments, end); ok {
-			r.checkAborts(f.aborts, log, !full)
+			r.checkAborts(f.aborts, log)
 			r.checkCleaned(log)
 		}
 	})
@@ -142,7 +141,8 @@ func (r *replica) checkEpochsFile(text string, end int64) {
 		b := r.tip.at(e.Start)
 		if b != nil && b.branch.epoch > e.Epoch && b.branch.batches[0] == b {
 			// Recovery replaces the entry of an epoch whose records were all lost or deleted.
-			if parent := b.branch.parent; r.p.mayHaveLost() || parent != nil && parent.branch.epoch == e.Epoch {
+			lostEpoch, lost := r.p.lostEpoch[r.Node]
+			if parent := b.branch.parent; lost && e.Epoch <= lostEpoch || parent != nil && parent.branch.epoch == e.Epoch {
 				continue
 			}
 		}
@@ -178,9 +178,9 @@ func snapshotIntact(raw []byte) bool {
 func int32At(b []byte, at int) int32 { return int32(binary.BigEndian.Uint32(b[at:])) }
 func int64At(b []byte, at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
 
-// checkAborts checks the transaction indexes. Each entry must belong to an abort marker. If complete
-// is set, each aborted transaction that still has records must have an entry that covers them.
-func (r *replica) checkAborts(index []byte, log *stored, complete bool) {
+// checkAborts checks the transaction indexes. Each entry must belong to an abort marker. Each aborted
+// transaction that still has records must have an entry that covers them, unless the disk has rejected it.
+func (r *replica) checkAborts(index []byte, log *stored) {
 	p := r.p
 	listed := map[*batch]int64{}
 	for e := range slices.Chunk(index, abortEntry) {
@@ -201,11 +201,18 @@ func (r *replica) checkAborts(index []byte, log *stored, complete bool) {
 			}
 		}
 	}
+	complete := log.end >= p.unindexed[r.Node]
 	for _, marker := range log.path {
-		if b := log.remains[marker.first]; complete && marker.marker == aborted && b != nil {
-			if first, ok := listed[marker]; !ok || first > b.base {
-				p.violation("abort-index", "n%d has the batch at offset %d, but does not list its abort at offset %d", r.Node, b.base, marker.base)
-			}
+		b := log.remains[marker.first]
+		switch first, ok := listed[marker]; {
+		case marker.marker != aborted || b == nil || ok && first <= b.base:
+		case !ok && marker.base < p.unindexed[r.Node]:
+			complete = false
+		default:
+			p.violation("abort-index", "n%d has the batch at offset %d, but does not list its abort at offset %d", r.Node, b.base, marker.base)
 		}
+	}
+	if complete {
+		delete(p.unindexed, r.Node)
 	}
 }

@@ -89,10 +89,8 @@ func (c *coordination) applyMembership(b *batch, r *record) {
 		g := c.group(id, typ)
 		g.Epoch = value.Int32()
 		c.Groups[id] = g
-	case kind == recordStreamsTopology && r.tombstone:
-		delete(c.topologies, id)
-	case kind == recordStreamsTopology:
-		c.topologies[id] = true
+	case kind == recordStreamsTopology && !r.tombstone:
+		c.group(id, streamsGroup)
 		value.Int32() // the topology epoch
 		c.traits[id] = traits{sources: readSources(&value)}
 	case kind == recordConsumerMember, kind == recordShareMember, kind == recordStreamsMember:
@@ -264,18 +262,12 @@ func subscribes(g probe.Group, topic string) bool {
 
 // comparableGroups returns the groups in the log that the coordinator's groups must match. A classic
 // group leaves its logged generation during a rebalance, but a load must restore all members, unless the
-// group is larger than sizeMax. A deletion that a failover interrupted may leave the topology of a
-// streams group, which then loads as an empty group.
+// group is larger than sizeMax.
 func (c *coordination) comparableGroups(got map[string]probe.Group, loaded bool, sizeMax int) map[string]probe.Group {
 	want := maps.Clone(c.Groups)
 	maps.DeleteFunc(want, func(id string, g probe.Group) bool {
 		_, described := got[id]
 		return !described && g.Type == classicGroup && (!loaded || len(g.Members) == 0 || sizeMax > 0 && len(g.Members) > sizeMax)
 	})
-	for id := range c.topologies { //det:ok entries are independent
-		if _, logged := want[id]; !logged && got[id].Type == streamsGroup && len(got[id].Members) == 0 {
-			want[id] = got[id]
-		}
-	}
 	return want
 }

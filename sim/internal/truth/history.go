@@ -15,9 +15,6 @@ func (l *Ledger) Log(id probe.Partition) *history.Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p, log := l.partition(id), &history.Log{}
-	if p.imported {
-		return nil
-	}
 	branchOf := func(b *batch) int {
 		if b == nil {
 			return history.Unknown

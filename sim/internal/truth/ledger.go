@@ -2,7 +2,6 @@ package truth
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"sync"
 	"time"
@@ -22,14 +21,11 @@ const (
 type Config struct {
 	// Report receives each violation, at most once per partition and anomaly.
 	Report func(anomaly, text string)
-	// MayHaveLost reports whether the partition may legitimately have lost committed records, or no
-	// longer exists. synced is true if its durability is sync.
-	MayHaveLost func(p probe.Partition, synced bool) bool
 	// Moment, if not nil, is called when a power loss of the node would be an informative test.
 	Moment func(node int32, kind string)
 	// Decrypt returns the plain form of an encrypted batch, or nil if no key decrypts it.
 	Decrypt func(batch []byte, p probe.Partition) []byte
-	// CompactedLater names a topic whose cleanup policy may change to compact.
+	// CompactedLater names a topic whose cleanup policy may change to compact, so that its keys are needed.
 	CompactedLater string
 	// IDExpiration is the idle time after which a transactional ID may expire, or 0 if none may. Expired
 	// is called when a coordinator appends the tombstone of an ID.
@@ -125,29 +121,31 @@ type partition struct {
 	replicas []*replica // the latest incarnation on each node
 	reported map[string]bool
 
-	compactedTo int64 // the highest end of any replica's pass
+	// cleanedBelow is the offset below which a cleaner has been able to change a replica, even in a pass
+	// that has not completed.
+	cleanedBelow int64
 
-	synced, compacted, mirrored bool
-	transactional, tiered       bool
-	opaque                      bool // the records of some batch are unknown
-	imported                    bool // some batch was not appended in this cluster
-	misled                      bool // a replica has accepted a corrupt base offset or leader epoch
+	keyed                 bool // the records of new batches are kept, because a cleaner may remove them
+	transactional, tiered bool
+	opaque                bool // the records of some batch are unknown
+	misled                bool // a replica has accepted a corrupt base offset or leader epoch
 
-	newest    probe.State       // of the replica with the latest metadata
-	leaders   map[int32]*prefix // the leader's log in each epoch
-	electedAt map[int32]int64   // by epoch; see Config.Now
-	commits   map[int32]prefix  // the leader's high watermark in each epoch
-	committed prefix            // the longest of them since the latest unclean election
-	rises     []commit          // of committed
-	unclean   int32             // the epoch of the latest unclean election, or -1
-	startMax  int64             // the highest log start offset of any leader
-	reached   map[following][]reach
-	groups    coordination        // at the latest batch that changed a group
-	byLeader  map[groupEpoch]bool // the generations whose assignment a classic leader has made
-	decided   coordination        // at the latest call of Coordinators
-	sampled   Watermark           // the latest result of Watermarks
+	newest       probe.State       // of the replica with the latest metadata
+	leaders      map[int32]*prefix // the leader's log in each epoch
+	electedAt    map[int32]int64   // by epoch; see Config.Now
+	commits      map[int32]prefix  // the leader's high watermark in each epoch
+	committed    prefix            // the longest of them since the latest unclean election
+	committedMax int64             // the highest of them
+	rises        []commit          // of committed
+	startMax     int64             // the highest log start offset of any leader
+	reached      map[following][]reach
+	groups       coordination        // at the latest batch that changed a group
+	byLeader     map[groupEpoch]bool // the generations whose assignment a classic leader has made
+	decided      coordination        // at the latest call of Coordinators
+	sampled      Watermark           // the latest result of Watermarks
 
 	allowances
+	losses
 }
 
 // position identifies a batch by its leader epoch and its end offset. Compaction keeps both for the
@@ -166,18 +164,36 @@ func (l *Ledger) partition(id probe.Partition) *partition {
 	}
 	p := &partition{
 		Partition: id, name: id.Topic + "-" + strconv.Itoa(int(id.Index)), ledger: l, batches: map[position]*batch{}, reported: map[string]bool{}, byLeader: map[groupEpoch]bool{},
-		leaders: map[int32]*prefix{}, electedAt: map[int32]int64{}, commits: map[int32]prefix{}, unclean: -1, reached: map[following][]reach{},
-		allowances: allowances{forgotten: map[int64]int64{}, uncached: map[int64]int64{}, shortened: map[int64]int64{}, settled: map[int32]int64{}, producersMax: math.MaxInt},
+		leaders: map[int32]*prefix{}, electedAt: map[int32]int64{}, commits: map[int32]prefix{}, reached: map[following][]reach{},
+		allowances: allowances{
+			forgotten: map[int64]int64{}, uncached: map[int64]int64{}, shortened: map[int64]int64{}, outdated: map[int64]int64{}, settled: map[int32]int64{},
+		},
+		losses: losses{unclean: -1, exposed: map[int32]int{}, lostEpoch: map[int32]int32{}, unindexed: map[int32]int64{}},
 	}
-	p.newest.PartitionEpoch, p.compacted = -1, id.Topic == l.cfg.CompactedLater
+	p.newest.PartitionEpoch, p.keyed = -1, id.Topic == l.cfg.CompactedLater
 	l.partitions = append(l.partitions, p)
 	return p
 }
 
+// named calls visit for the partitions with a directory name. A recreated topic has several.
+func (l *Ledger) named(name string, visit func(*partition)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range l.partitions {
+		if p.name == name {
+			visit(p)
+		}
+	}
+}
+
+// corrupt reports whether a fault has silently changed the partition's data.
+func (p *partition) corrupt() bool {
+	return p.misled || p.ledger.corrupt[p.name] || p.ledger.corrupt[""]
+}
+
 // violation reports a violation unless corruption explains it.
 func (p *partition) violation(anomaly, format string, args ...any) {
-	corrupt := p.misled || p.ledger.corrupt[p.name] || p.ledger.corrupt[""]
-	if !p.reported[anomaly] && (!corrupt || independentOfFiles(anomaly)) {
+	if !p.reported[anomaly] && (!p.corrupt() || independentOfFiles(anomaly)) {
 		p.reported[anomaly] = true
 		p.ledger.cfg.Report(anomaly, p.name+": "+fmt.Sprintf(format, args...))
 	}
@@ -192,17 +208,23 @@ func independentOfFiles(anomaly string) bool {
 	return false
 }
 
-// mayHaveLost reports whether records that were committed may be missing.
-func (p *partition) mayHaveLost() bool {
-	return p.unclean >= 0 || p.mayHaveLostSinceElection()
+// wasCommitted reports whether a batch has been below the high watermark of some leader.
+func (p *partition) wasCommitted(b *batch) bool {
+	return p.anyCommit(func(c prefix) bool { return b.end <= c.end && c.tip.has(b) })
 }
 
-// mayHaveLostSinceElection is mayHaveLost for the records committed since the latest unclean election.
-func (p *partition) mayHaveLostSinceElection() bool {
-	return p.mirrored || p.misled || p.ledger.corrupt[p.name] || p.ledger.cfg.MayHaveLost(p.Partition, p.synced)
+// anyCommit reports whether the high watermark of any leader matches.
+func (p *partition) anyCommit(matches func(prefix) bool) bool {
+	if matches(p.committed) {
+		return true
+	}
+	for _, c := range p.commits { //det:ok any match ends the search
+		if matches(c) {
+			return true
+		}
+	}
+	return false
 }
 
-// isCommitted reports whether a batch is below the high watermark of some leader.
-func (p *partition) isCommitted(b *batch) bool {
-	return b.end <= p.committed.end && p.committed.tip.has(b)
-}
+// cleaned reports whether a cleaner may have removed or changed a batch on some replica.
+func (p *partition) cleaned(b *batch) bool { return b.base < p.cleanedBelow }

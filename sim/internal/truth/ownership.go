@@ -30,7 +30,7 @@ func (r *replica) checkGroups(b *batch) {
 			changed = append(changed, id)
 		}
 	}
-	if len(changed) == 0 || p.mayHaveLost() {
+	if len(changed) == 0 {
 		return
 	}
 	c.advance(offsetsTopic, b.previous())

@@ -56,6 +56,15 @@ func (l *Ledger) ClockChanged(node int32) {
 	l.jumps[node]++
 }
 
+// Cleaning records that a cleaner has begun to write a segment of the partition with a directory name.
+func (l *Ledger) Cleaning(name string) {
+	l.named(name, func(p *partition) {
+		if p.keyed { // otherwise the segment is only encrypted again or repaired
+			p.cleanedBelow = p.committedMax
+		}
+	})
+}
+
 // Cleaned compares a log after a pass with the log after the previous pass. The cleaner must not run
 // until it returns. Interrupted passes may have changed the log between the two.
 func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
@@ -64,7 +73,6 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 	for _, p := range l.partitions {
 		if x := p.replicaOn(node); x != nil && !x.closed && p.TopicID == pass.TopicID && p.Index == pass.Partition {
 			r, x.cleanedTo = x, pass.End
-			p.compactedTo = max(p.compactedTo, pass.End)
 		}
 	}
 	l.mu.Unlock()
@@ -73,7 +81,7 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 	}
 	r.withFiles(disk, func(f *files, end int64) {
 		log, ok := r.readLog(f.segments, end)
-		if !ok || !r.comparable(log) || r.state.Dir != pass.Dir {
+		if !ok || r.p.opaque || r.state.Dir != pass.Dir {
 			return
 		}
 		before, jumps := r.cleaned, l.jumps[node]
@@ -98,10 +106,10 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 // truncated or aborted, so they must not replace earlier records.
 func (r *replica) checkPassEnd(end int64) {
 	p := r.p
-	if p.mayHaveLost() || !p.derivable(r.Node, r.tip) {
+	if !p.derivable(r.Node, r.tip) {
 		return
 	}
-	stable := p.committed.end
+	stable := p.committedMax
 	for _, first := range r.tip.open {
 		if first.base >= max(p.restarted, r.state.Start) {
 			stable = min(stable, first.base)
@@ -119,7 +127,7 @@ func (r *replica) checkHorizons(log *stored, before *cleaning, pass *Pass) {
 	if latest < pass.NowMs {
 		return // the retention is infinite
 	}
-	_, newest := r.p.survivors(log.start)
+	newest := lineageOf(r.tip, log.start).newest
 	for _, offset := range slices.Sorted(maps.Keys(before.expiring)) {
 		from, to := earliest, latest
 		if h := before.expiring[offset].horizon; h >= 0 {
@@ -150,7 +158,7 @@ func (r *replica) checkMarkersExpire(log *stored, before *cleaning, pass *Pass) 
 		was, seen := before.expiring[b.base]
 		x, kept := log.expiring[b.base]
 		switch {
-		case b.marker == undecided || !seen || !kept || b.end > pass.End:
+		case b.marker == undecided || b.resets() || !seen || !kept || b.end > pass.End:
 		case b.first != nil && (b.first.base < log.start || before.remains[b.first] != nil):
 		case x.horizon < 0 && pass.NowMs+pass.DeleteRetentionMs >= pass.NowMs, was.horizon >= 0 && was.horizon <= pass.NowMs && !pass.holds(b.base):
 			r.p.violation("not-cleaned", "n%d has cleaned below offset %d, but the marker at offset %d does not expire", r.Node, pass.End, b.base)
@@ -162,7 +170,7 @@ func (r *replica) checkMarkersExpire(log *stored, before *cleaning, pass *Pass) 
 // each tombstone has a delete horizon, and no tombstone has outlived an earlier pass's horizon.
 func (r *replica) checkComplete(log *stored, before *cleaning, pass *Pass) {
 	p := r.p
-	outcomes, _ := p.survivors(log.start)
+	outcomes := lineageOf(r.tip, log.start).outcomes
 	offsets := map[string]int64{}
 	for _, b := range log.path {
 		for _, one := range b.records {

@@ -47,7 +47,10 @@ func (d *derivation) at(tip *batch) map[int64]*producer {
 		d.producers = map[int64]*producer{}
 	}
 	for _, b := range tip.since(from) {
-		if b.producer < 0 || b.control && b.marker == undecided {
+		if b.resets() {
+			clear(d.producers)
+		}
+		if b.producer < 0 || b.resets() || b.control && b.marker == undecided {
 			continue
 		}
 		x := d.producers[b.producer]
@@ -67,9 +70,29 @@ func (d *derivation) at(tip *batch) map[int64]*producer {
 	return d.producers
 }
 
+// noteExpiry records the producers that expire. They have no batch from an offset on, and their last
+// timestamp in the log is at most cutoffMs.
+func (r *replica) noteExpiry(offset, cutoffMs int64) {
+	p := r.p
+	for id, x := range r.derived.at(r.tip) { //det:ok fills a map
+		last := x.defining()
+		timestamp := x.latest.timestamp
+		switch {
+		case p.cleaned(last): // the batch has the highest timestamp of the records that are left
+			timestamp = min(timestamp, last.oldest)
+		case p.shortened[id] > 0: // a truncation restores the time of the last batch, not that of a later marker
+			timestamp = min(timestamp, last.timestamp)
+		}
+		idle := last.control || last.end <= offset
+		if timestamp <= cutoffMs && idle || last.serial <= max(p.forgotten[id], p.uncached[id]) {
+			p.allowForgetting(id)
+		}
+	}
+}
+
 // derivable reports whether the producer state at tip must be exact on a node.
 func (p *partition) derivable(node int32, tip *batch) bool {
-	return tip != nil && tip.branch.whole && tip.end >= p.settled[node] && !p.mirrored
+	return tip.whole() && tip.end >= p.settled[node]
 }
 
 // checkProducers compares the producer state in memory with the path.
@@ -95,9 +118,6 @@ func (p *partition) compareProducers(holder string, tip *batch, want map[int64]*
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(want)) {
-		if len(want) > p.producersMax {
-			p.allowForgetting(id)
-		}
 		x, first := byID[id], tip.openOf(id)
 		known := x != nil
 		if !known {
@@ -123,31 +143,30 @@ func (p *partition) compareProducers(holder string, tip *batch, want map[int64]*
 // producerError describes how a producer's state differs from the true state. It returns "" if the
 // difference is allowed.
 func (p *partition) producerError(want *producer, got *probe.Producer, cached int) string {
-	forgotten := p.forgotten[got.ID]
+	forgotten, last := p.forgotten[got.ID], want.defining()
 	switch {
-	case want.defining().serial <= forgotten && (p.compacted || p.outdated || len(got.Batches) == 0):
+	case last.serial <= p.outdated[got.ID]:
 		return ""
-	case want.defining().serial <= p.uncached[got.ID] && (p.compacted || p.outdated || (got.Epoch >= 0 && len(got.Batches) == 0)):
+	case last.serial <= forgotten && (p.cleaned(last) || len(got.Batches) == 0):
 		return ""
-	case p.compacted && len(want.batches) == 0 && got.Epoch < want.latest.producerEpoch:
+	case last.serial <= p.uncached[got.ID] && (p.cleaned(last) || (got.Epoch >= 0 && len(got.Batches) == 0)):
+		return ""
+	case last.control && p.cleaned(last) && got.Epoch < last.producerEpoch:
 		return "" // as in Kafka, the marker that started the epoch may have expired
 	case got.Epoch != want.latest.producerEpoch:
 		return "the epoch differs"
-	case want.marker != nil && want.marker.serial > max(forgotten, p.uncached[got.ID]) && !p.compacted && got.CoordinatorEpoch < want.marker.coordinatorEpoch:
+	case want.marker != nil && want.marker.serial > max(forgotten, p.uncached[got.ID]) && !p.cleaned(want.marker) && got.CoordinatorEpoch < want.marker.coordinatorEpoch:
 		return fmt.Sprintf("the coordinator epoch is %d", want.marker.coordinatorEpoch)
 	case len(got.Batches) > len(want.batches):
 		return "it has too many batches"
 	}
-	compared := len(got.Batches)
-	if p.compacted { // the cleaner removes or extends all batches but the last
-		compared, cached = min(compared, 1), 1
-	}
-	if p.outdated {
-		compared = min(compared, max(1, want.batchesAfter(forgotten)))
-	}
+	compared := min(len(got.Batches), max(1, want.batchesAfter(p.outdated[got.ID])))
 	cached = min(cached, len(want.batches), max(1, want.batchesAfter(p.shortened[got.ID])))
-	for cached > 1 && want.batches[len(want.batches)-cached].base < p.startMax {
-		cached-- // as in Kafka, a snapshot has only the last of the deleted batches
+	for compared > 1 && p.cleaned(want.batches[len(want.batches)-compared]) {
+		compared-- // the cleaner removes or extends all batches but the last
+	}
+	for cached > 1 && want.batches[len(want.batches)-cached].base < max(p.startMax, p.cleanedBelow) {
+		cached-- // as in Kafka, a snapshot has only the last of the deleted or cleaned batches
 	}
 	if len(got.Batches) < cached {
 		return "batches are missing"
@@ -176,21 +195,21 @@ func (r *replica) checkLastStable() {
 	if s.LastStable < least || s.LastStable > s.HighWatermark {
 		p.violation("last-stable", "n%d has the last stable offset %d at the high watermark %d, but the first undecided offset is %d", r.Node, s.LastStable, s.HighWatermark, least)
 	}
-	newest := p.committed.last()
 	start := s.Start
 	if s.Tiered && len(last.open) > 0 { // the disk follows the metadata
 		start = max(start, p.ledger.cfg.TierStart(p.TopicID, p.Index))
 	}
 	for _, first := range last.open {
-		if max(first.base, start) < s.LastStable && first.base >= p.restarted && newest.openOf(first.producer) == first && !r.recoveredMarker(first) && !p.mayHaveLost() {
+		if max(first.base, start) < s.LastStable && first.base >= p.restarted && !p.wasEnded(first) {
 			p.violation("last-stable", "n%d has the last stable offset %d, but the transaction of producer %d at offset %d has no committed marker", r.Node, s.LastStable, first.producer, first.base)
 		}
 	}
 }
 
-// recoveredMarker reports whether the replica found the marker of a transaction in its log when it
-// opened, and still has a marker. Recovery does not wait for such a marker to be committed. That
-// exposes no wrong record, because the coordinator committed its decision before it sent the marker.
-func (r *replica) recoveredMarker(first *batch) bool {
-	return r.recovered != nil && r.recovered.has(first) && r.recovered.openOf(first.producer) != first && r.tip.openOf(first.producer) != first
+// wasEnded reports whether some leader has committed a marker for the transaction that begins with first.
+func (p *partition) wasEnded(first *batch) bool {
+	return p.anyCommit(func(c prefix) bool {
+		last := c.last()
+		return first.end <= c.end && last.openOf(first.producer) != first && (last.holds(first) || !last.whole())
+	})
 }

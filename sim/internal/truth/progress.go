@@ -34,7 +34,7 @@ func (r *replica) Uncommitted(minISR int, followers []probe.Follower) {
 }
 
 // Rejected records that a follower has rejected a fetch response. The second rejection in a leader
-// epoch is a violation, unless a fault has destroyed or corrupted records.
+// epoch is a violation, unless the leader had a corrupt batch in that epoch.
 func (l *Ledger) Rejected(node int32, topic string, index int32, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -43,13 +43,13 @@ func (l *Ledger) Rejected(node int32, topic string, index int32, reason string) 
 		if p.Topic != topic || p.Index != index || r == nil {
 			continue
 		}
-		if p.rotsOn(r.state.Leader) > 0 {
+		if p.rottenIn(r.state.Leader, r.state.LeaderEpoch) {
 			return // a leader does not verify the batches that it serves
 		}
 		if r.rejected == nil {
 			r.rejected = map[int32]int{}
 		}
-		if r.rejected[r.state.LeaderEpoch]++; r.rejected[r.state.LeaderEpoch] > 1 && len(l.corrupt) == 0 && !p.mayHaveLost() {
+		if r.rejected[r.state.LeaderEpoch]++; r.rejected[r.state.LeaderEpoch] > 1 {
 			p.violation("fetch-rejected", "n%d repeatedly rejects the responses of the leader of epoch %d: %s", node, r.state.LeaderEpoch, reason)
 		}
 		return

@@ -79,9 +79,6 @@ func (r *replica) wasCompleting(id string, since *batch) bool {
 	return findTransaction(since, id, func(*probe.Transaction) bool { return true }) == decided
 }
 
-// holds is like has for a tip that may be nil.
-func (b *batch) holds(other *batch) bool { return b != nil && b.has(other) }
-
 // unstable returns the offsets for which a response has UNSTABLE_OFFSET_COMMIT. Newer versions omit the topic's name.
 func unstable(req kmsg.Request, resp kmsg.Response) (keys []probe.OffsetKey) {
 	fetched, ok := resp.(*kmsg.OffsetFetchResponse)

@@ -41,8 +41,6 @@ type replica struct {
 	closed  bool
 	cuts    int // counts the operations that remove batches from the end
 
-	recovered *batch // the tip when the replica opened
-
 	steps   int  // since the derived state was compared
 	changed bool // since then
 	derived derivation
@@ -94,7 +92,6 @@ func (r *observer) Step(s probe.State, ops []probe.Op, joining []int32) {
 	if first {
 		r.p.misled = r.p.misled || r.recoveredRottenEpoch()
 		r.open()
-		r.recovered = r.tip
 		before.Marks = probe.Marks{LeaderEpoch: -1, Start: s.Start, HighWatermark: s.HighWatermark, Next: s.Next}
 	}
 	for _, op := range ops {
@@ -117,15 +114,16 @@ func (r *observer) Step(s probe.State, ops []probe.Op, joining []int32) {
 // learn records what a replica's state shows about the partition.
 func (p *partition) learn(r *replica) {
 	s := &r.state
-	p.synced, p.compacted, p.mirrored = s.Synced, p.compacted || s.Compacted, p.mirrored || s.Mirrored
-	p.tiered = p.tiered || s.Tiered
-	p.producersMax = min(p.producersMax, s.ProducersMax)
+	p.keyed, p.tiered = p.keyed || s.Compacted, p.tiered || s.Tiered
 	p.ledger.processes[registration{r.Node, s.BrokerEpoch}] = r.Number
 	if s.PartitionEpoch > p.newest.PartitionEpoch {
 		p.newest = *s
 	}
 	if s.Recovering && s.LeaderEpoch > p.unclean {
-		p.unclean, p.committed = s.LeaderEpoch, prefix{}
+		p.abandon(s.LeaderEpoch)
+	}
+	if s.Rewind != nil {
+		p.rewind(*s.Rewind)
 	}
 }
 
@@ -133,8 +131,7 @@ func (p *partition) learn(r *replica) {
 func (r *replica) open() {
 	p, s := r.p, &r.state
 	r.started, r.tip = true, p.batches[position{s.LastEpoch, s.Next}]
-	p.imported = p.imported || s.Next > 0 && len(p.batches) == 0
-	if r.tip == nil && s.Next > s.Start && !p.imported {
+	if r.tip == nil && s.Next > s.Start {
 		p.violation("unknown-batch", "n%d recovered a log that ends at offset %d in epoch %d, where no leader ended a batch", r.Node, s.Next, s.LastEpoch)
 	}
 	i := slices.IndexFunc(p.replicas, func(old *replica) bool { return old.Node == r.Node })
@@ -147,7 +144,7 @@ func (r *replica) open() {
 	}
 	r.allowCut(p.replicas[i].tip)
 	p.replicas[i] = r
-	if !s.Synced {
+	if !s.Synced && r.mayHaveLost() {
 		r.allowUnsynced()
 	}
 }
@@ -166,10 +163,14 @@ func (r *observer) apply(op probe.Op, hw int64) {
 		r.cuts++
 	case probe.Restart:
 		r.allowRestart(op.Offset)
-		r.tip = nil
+		if cut := r.tip.at(op.Offset); cut != nil && r.p.isVoid(cut) {
+			r.tip = cut.previous() // a leader copies no batch that would show its path
+		} else {
+			r.tip = nil
+		}
 		r.cuts++
 	case probe.Expire:
-		r.allowExpiry(op.Offset, op.WallMs)
+		r.noteExpiry(op.Offset, op.WallMs-r.state.ProducerExpirationMs)
 	}
 }
 
@@ -193,7 +194,7 @@ func (r *replica) append(raw []byte) {
 		}
 		raw = rest
 	}
-	if cleaned && r.p.compacted {
+	if cleaned && r.p.cleanedBelow > 0 {
 		r.allowCleaned()
 	}
 }
@@ -204,7 +205,7 @@ func (r *replica) write(h *records.Batch, raw []byte) {
 	b := newBatch(h, raw)
 	l.serial++
 	b.serial, b.appendedAt = l.serial, l.cfg.Now()
-	if !h.Control && !p.compacted || !r.takeRecords(b, h, raw) {
+	if !h.Control && !p.keyed || !r.takeRecords(b, h, raw) {
 		p.opaque = true
 	}
 	if r.tip != nil && r.tip.end != b.base {
@@ -242,9 +243,9 @@ func (r *replica) copy(h *records.Batch) (original bool) {
 	p.misled = p.misled || p.isDisguised(h)
 	b := p.batches[position{h.LeaderEpoch, h.LastOffset() + 1}]
 	switch {
-	case b == nil && !p.imported:
+	case b == nil:
 		p.violation("unknown-batch", "n%d appends offsets %d to %d of epoch %d, where no leader ended a batch", r.Node, h.BaseOffset, h.LastOffset(), h.LeaderEpoch)
-	case b != nil && r.tip != nil && b.at(r.tip.base) != nil && !b.has(r.tip):
+	case r.tip != nil && b.at(r.tip.base) != nil && !b.has(r.tip):
 		p.violation("forked-log", "n%d appends offset %d of epoch %d after offset %d of epoch %d, which that leader never had",
 			r.Node, h.BaseOffset, h.LeaderEpoch, r.tip.base, r.tip.branch.epoch)
 	}

@@ -2,6 +2,7 @@ package truth
 
 import (
 	"hash/crc32"
+	"sort"
 
 	"github.com/moldau/moldau/sim/records"
 )
@@ -55,7 +56,8 @@ func (r *replica) checkRewritten(b *batch, h *records.Batch) {
 	}
 	for i := 0; i < len(h.Records) && !h.Control; i++ {
 		offset := h.BaseOffset + int64(h.Records[i].Delta)
-		if k := offset - b.base; k >= int64(len(b.records)) || b.records[k].digest != digest(&h.Records[i]) {
+		k := sort.Search(len(b.records), func(k int) bool { return b.records[k].offset >= offset })
+		if k == len(b.records) || b.records[k].offset != offset || b.records[k].digest != digest(&h.Records[i]) {
 			p.violation("rewritten-batch", "n%d has changed the record at offset %d", r.Node, offset)
 		}
 	}

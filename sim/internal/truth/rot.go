@@ -2,6 +2,7 @@ package truth
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"github.com/moldau/moldau/sim/records"
@@ -19,18 +20,36 @@ type rot struct {
 	raw   []byte // after the fault
 	// disguised is the header of raw if its checksum is still correct, and otherwise nil.
 	disguised *records.Batch
+	// repairedIn is the partition's leader epoch at the repair, or math.MaxInt32.
+	repairedIn int32
 }
 
 // Rotted records that a fault has changed a batch of a leader epoch to raw, in a node's replica of the
 // partition with the given directory name. The other replicas must have intact copies of the batch.
 func (l *Ledger) Rotted(node int32, name string, epoch int32, raw []byte) {
-	x := rot{node: node, name: name, epoch: epoch, raw: raw}
+	x := rot{node: node, name: name, epoch: epoch, raw: raw, repairedIn: math.MaxInt32}
 	if h, _, err := records.Next(raw); err == nil && h.Check() == nil {
 		x.disguised = h
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.rots = append(l.rots, x)
+}
+
+// Repaired records that no replica of the partition with the given directory name has a corrupt batch.
+func (l *Ledger) Repaired(name string) {
+	l.named(name, func(p *partition) {
+		for i := range l.rots {
+			if x := &l.rots[i]; x.name == name {
+				x.repairedIn = min(x.repairedIn, p.newest.LeaderEpoch)
+			}
+		}
+	})
+}
+
+// rottenIn reports whether a node's replica has had a corrupt batch since a leader epoch began.
+func (p *partition) rottenIn(node, epoch int32) bool {
+	return p.hasRot(node, func(x rot) bool { return x.repairedIn >= epoch })
 }
 
 // hasRot reports whether any corrupt batch of a node's replica matches, even if it has been repaired.

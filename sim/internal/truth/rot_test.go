@@ -72,8 +72,7 @@ func TestRotExcusesOnlyItsEffects(t *testing.T) {
 		}},
 		{"a leader lacks committed records", "elected-without-log", func(_ *testing.T, leader, follower *node) {
 			leader.rot(badProducer)
-			leader.state.ISR = []int32{1}
-			leader.commit()
+			leader.commitAlone()
 			follower.enter(1, true)
 		}},
 		{"a follower copies the corrupt epoch", "", func(t *testing.T, leader, follower *node) {
@@ -117,7 +116,7 @@ func TestCutMarkerNeedsCorruptionAndCleaning(t *testing.T) {
 			first := r.tip
 			marker := &batch{base: 1, end: 2, producer: 7, control: true, marker: aborted}
 			marker.link(first, 0, true)
-			marker.first, r.p.compactedTo = first, c.cleanedTo
+			marker.first, r.p.cleanedBelow = first, c.cleanedTo
 			if c.rotted {
 				leader.rot(storedBatch(t, 1))
 			}

@@ -3,6 +3,7 @@ package truth
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 	"slices"
 	"sort"
 
@@ -36,6 +37,7 @@ type batch struct {
 	producerEpoch    int16
 	lastSequence     int32
 	timestamp        int64
+	oldest           int64 // the lowest timestamp of its known records
 	control          bool
 	marker           outcome
 	coordinatorEpoch int32
@@ -79,6 +81,15 @@ func (b *batch) at(offset int64) *batch {
 	return list[sort.Search(len(list), func(i int) bool { return list[i].end > offset })]
 }
 
+// holds is like has for a tip that may be nil.
+func (b *batch) holds(other *batch) bool { return b != nil && b.has(other) }
+
+// whole reports whether the path to b is known from offset 0 on. b may be nil.
+func (b *batch) whole() bool { return b != nil && b.branch.whole }
+
+// resets reports whether b is the marker after which a mirror's log has no producers.
+func (b *batch) resets() bool { return b.control && b.producer == math.MaxInt64 }
+
 // previous returns the batch before b, or nil.
 func (b *batch) previous() *batch { return b.at(b.base - 1) }
 
@@ -117,6 +128,8 @@ func (b *batch) link(parent *batch, epoch int32, transactional bool) {
 		b.open = parent.open
 	}
 	switch first := parent.openOf(b.producer); {
+	case b.resets():
+		b.open = nil
 	case b.marker != undecided && first != nil:
 		b.first, b.open = first, slices.DeleteFunc(slices.Clone(b.open), func(f *batch) bool { return f == first })
 	case b.control || !transactional:
@@ -147,8 +160,10 @@ func lastSequence(h *records.Batch) int32 {
 
 // take copies the marker or the keys from a decoded batch, and optionally the values.
 func (b *batch) take(h *records.Batch, values bool) {
+	b.oldest = b.timestamp
 	for _, r := range h.Records {
 		if !h.Control {
+			b.oldest = min(b.oldest, r.TimestampMs)
 			one := record{offset: b.base + int64(r.Delta), key: string(r.Key), keyless: r.Key == nil, tombstone: r.Value == nil, digest: digest(&r)}
 			if values {
 				one.value = bytes.Clone(r.Value)

@@ -47,6 +47,18 @@ func (n *node) commit() {
 	n.step()
 }
 
+// commitAlone commits the leader's log without the follower.
+func (n *node) commitAlone() {
+	n.state.ISR = []int32{1}
+	n.commit()
+}
+
+// expire removes producer 7, whose timestamp is 0, at a time.
+func (n *node) expire(wallMs int64) {
+	n.producers, n.state.LeaderEpoch = nil, 1
+	n.step(probe.Op{Kind: probe.Expire, Offset: 1, WallMs: wallMs})
+}
+
 func (n *node) enter(epoch int32, leads bool) {
 	n.state.LeaderEpoch, n.state.Leading = epoch, leads
 	n.step()
@@ -91,13 +103,11 @@ func TestAnomalies(t *testing.T) {
 			follower.step(probe.Op{Kind: probe.Truncate})
 		}},
 		{"elected-without-log", func(t *testing.T, leader, follower *node) {
-			leader.state.ISR = []int32{1}
-			leader.commit()
+			leader.commitAlone()
 			follower.enter(1, true)
 		}},
 		{"", func(_ *testing.T, leader, follower *node) {
-			leader.state.ISR = []int32{1}
-			leader.commit()
+			leader.commitAlone()
 			follower.state.Recovering = true
 			follower.enter(1, true)
 		}},
@@ -107,6 +117,35 @@ func TestAnomalies(t *testing.T) {
 			leader.commit()
 			follower.enter(2, true)
 		}},
+		{"", func(_ *testing.T, leader, follower *node) {
+			leader.commitAlone()
+			leader.ledger().LostPower(2)
+			follower.enter(1, true)
+		}},
+		{"elected-without-log", func(_ *testing.T, leader, follower *node) {
+			leader.commitAlone()
+			leader.ledger().LostPower(1)
+			leader.ledger().Lost(2, "t-1")
+			follower.enter(1, true)
+		}},
+		{"elected-without-log", func(_ *testing.T, leader, follower *node) {
+			leader.ledger().Lost(2, "t-0")
+			follower.reopen(0) // no record is committed yet
+			leader.commitAlone()
+			follower.enter(1, true)
+		}},
+		{"", func(_ *testing.T, leader, follower *node) {
+			leader.commitAlone()
+			follower.state.Rewind = &probe.Rewind{Offset: 0}
+			follower.enter(1, true)
+		}},
+		{"elected-without-log", func(_ *testing.T, leader, follower *node) {
+			leader.commitAlone()
+			follower.state.Rewind = &probe.Rewind{Offset: 1}
+			follower.enter(1, true)
+		}},
+		{"", func(_ *testing.T, leader, _ *node) { leader.expire(10) }},
+		{"producer-state", func(_ *testing.T, leader, _ *node) { leader.expire(9) }},
 		{"producer-state", func(_ *testing.T, leader, _ *node) {
 			leader.producers = nil
 			leader.enter(1, false)
@@ -162,12 +201,10 @@ func TestAnomalies(t *testing.T) {
 func expectAnomaly(t *testing.T, anomaly string, play func(t *testing.T, leader, follower *node)) {
 	t.Helper()
 	var got []string
-	l := New(Config{
-		Report: func(name, _ string) { got = append(got, name) }, MayHaveLost: func(probe.Partition, bool) bool { return false }, Now: func() int64 { return 0 },
-	})
+	l := New(Config{Report: func(name, _ string) { got = append(got, name) }, Deleted: func([16]byte) bool { return false }, Now: func() int64 { return 0 }})
 	open := func(id int32) *node {
 		n := &node{producers: []probe.Producer{{ID: 7, OpenSince: -1}}, epochs: []probe.Epoch{{}}}
-		n.state = probe.State{Marks: probe.Marks{Leader: 1, Leading: id == 1, LastEpoch: -1}, ISR: []int32{1, 2}, ProducersMax: 10}
+		n.state = probe.State{Marks: probe.Marks{Leader: 1, Leading: id == 1, LastEpoch: -1}, ISR: []int32{1, 2}, ProducerExpirationMs: 10}
 		n.observer = l.Observe(Process{Node: id, Number: 1, Alive: func() bool { return true }})(probe.Partition{Topic: "t"}, n)
 		n.step()
 		return n

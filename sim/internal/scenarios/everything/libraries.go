@@ -70,7 +70,7 @@ func (c *combination) addMirroring() {
 	var promote func() error
 	c.AddScript("mirror", func(s *harness.Stage) {
 		env := s.Env("standby")
-		o := &sites.Operator{World: s.World, Net: world.Net{Network: env.Network, Base: s.World.Timebase()}, Clock: env.Clock, Rand: env.Rand}
+		o := &sites.Operator{World: s.World, NewSite: s.NewSite, Net: world.Net{Network: env.Network, Base: s.World.Timebase()}, Clock: env.Clock, Rand: env.Rand}
 		var mirror *world.Host
 		mirror, promote = o.Standby(target, c.Topics[:trimmedTopic])
 		for s.Next(s.Between(2*time.Second, 15*time.Second)) {

@@ -32,7 +32,7 @@ func Mirrored() harness.Scenario {
 				},
 				Script: func(s *harness.Stage) {
 					env, violations := s.Env("u1"), int64(0)
-					o := &sites.Operator{World: s.World, Net: world.Net{Network: env.Network, Base: s.World.Timebase()}, Clock: env.Clock, Rand: s.Rand, Duration: d.Duration}
+					o := &sites.Operator{World: s.World, NewSite: s.NewSite, Net: world.Net{Network: env.Network, Base: s.World.Timebase()}, Clock: env.Clock, Rand: s.Rand, Duration: d.Duration}
 					if err := o.Run(first, second); err != nil {
 						s.World.Trace("u1", "violation: "+err.Error())
 						violations++
