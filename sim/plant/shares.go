@@ -32,7 +32,7 @@ func shares() []Plant {
 			Edits: []Edit{{window + "acknowledge.go", "Window.check", "case r.member != member:", `case r.member == "":`}},
 		},
 		{
-			Name: "share-locks-never-expire", Scenario: "shares", By: []string{"deadlines"},
+			Name: "share-locks-never-expire", Scenario: "shares", Conditions: "faults=none", By: []string{"deadlines"},
 			About: "a record that a consumer has forgotten stays locked",
 			Edits: []Edit{{window + "acquire.go", "acquisition.take", "a.now.Mono.Add(a.rules.LockDuration)", "a.now.Mono.Add(1000*a.rules.LockDuration)"}},
 		},

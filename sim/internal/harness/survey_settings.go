@@ -65,8 +65,7 @@ func (s *surveyor) longest(name string) (value float64) {
 // startsTimer reports whether a property sets timers that a later change does not shorten. Its highest value
 // during the run then counts.
 func startsTimer(name string) bool {
-	return strings.HasSuffix(name, ".delete.delay.ms") || strings.HasSuffix(name, ".session.timeout.ms") ||
-		strings.HasSuffix(name, ".lock.duration.ms") || strings.HasPrefix(name, "moldau.share.redelivery.")
+	return strings.HasSuffix(name, ".delete.delay.ms") || strings.HasSuffix(name, ".session.timeout.ms") || strings.HasSuffix(name, ".lock.duration.ms")
 }
 
 // watchTimers records the highest values of those properties until stop is closed.
