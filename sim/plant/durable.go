@@ -39,6 +39,11 @@ func narrowedAllowances() []Plant {
 	causes, beliefs := []string{"causes"}, []string{"beliefs"}
 	return []Plant{
 		{
+			Name: "time-entry-trusted", Scenario: "storage-engine", By: beliefs,
+			About: "a search by timestamp trusts a corrupt entry of the time index, and skips records",
+			Edits: []Edit{{logdirPath + "segfile/timestamps.go", "Reader.seekTime", "at == r.size || head.MaxTimestamp != e.Timestamp", "at < 0 && head.Count < 0"}},
+		},
+		{
 			Name: "concurrent-after-completion", Scenario: "transactions", By: beliefs,
 			About: "EndTxn gets CONCURRENT_TRANSACTIONS in the first 50 ms of a transaction",
 			Edits: []Edit{{

@@ -56,11 +56,6 @@ func (r *Reader) searchOffsets(search func(n int, at func(int) seglog.IndexEntry
 	return e, err
 }
 
-// timed returns the last entry of the time index at or below timestamp.
-func (r *Reader) timed(timestamp int64) (e seglog.TimeEntry, ok bool, err error) {
-	return r.lastTime(func(e seglog.TimeEntry) bool { return e.Timestamp <= timestamp })
-}
-
 // lastTime returns the last time index entry that satisfies fits. Such entries must precede all
 // other entries.
 func (r *Reader) lastTime(fits func(seglog.TimeEntry) bool) (e seglog.TimeEntry, ok bool, err error) {

@@ -23,20 +23,39 @@ func NoRecord() TimestampOffset { return TimestampOffset{Offset: -1, Timestamp: 
 // FirstSince finds the first record in [start, upTo) whose timestamp is at or after timestamp.
 func (r *Reader) FirstSince(timestamp, start, upTo int64) (TimestampOffset, error) {
 	// All records up to the last entry below the timestamp are too early.
-	if e, ok, err := r.timed(timestamp - 1); err != nil {
+	from, err := r.seekTime(timestamp-1, math.MaxInt64)
+	if err != nil {
 		return NoRecord(), err
-	} else if ok {
-		if r.entry, err = r.indexed(e.Offset); err != nil {
-			return NoRecord(), err
-		}
 	}
-	from := r.entry.Position
 	found, err := r.firstSince(from, timestamp, start, upTo)
 	if errors.Is(err, ErrCorrupt) && from > 0 { // the index may be wrong: search without it
 		r.entry = seglog.IndexEntry{}
 		return r.firstSince(0, timestamp, start, upTo)
 	}
 	return found, err
+}
+
+// seekTime returns a position at or before the batch of the last time index entry at or below timestamp.
+// It returns 0 if there is no such entry, or if its offset is not below upTo. No checksum covers an entry,
+// and a corrupt entry would hide records, so its batch must confirm it.
+func (r *Reader) seekTime(timestamp, upTo int64) (int64, error) {
+	e, ok, err := r.lastTime(func(e seglog.TimeEntry) bool { return e.Timestamp <= timestamp })
+	if err != nil || !ok || e.Offset >= upTo {
+		return 0, err
+	}
+	entry, err := r.indexed(e.Offset)
+	if err != nil || entry.Position == 0 {
+		return 0, err
+	}
+	r.entry = entry
+	at, head, err := r.find(entry.Position, e.Offset)
+	if err != nil && !errors.Is(err, ErrCorrupt) {
+		return 0, err
+	}
+	if err != nil || at == r.size || head.MaxTimestamp != e.Timestamp {
+		r.entry = seglog.IndexEntry{}
+	}
+	return r.entry.Position, nil
 }
 
 // firstSince is like Reader.FirstSince but starts at the position from.
@@ -124,12 +143,7 @@ func (r *Reader) latestFrom(start, upTo int64) (int64, error) {
 	if r.base < start {
 		return 0, nil
 	}
-	e, ok, err := r.timed(math.MaxInt64)
-	if err != nil || !ok || e.Offset >= upTo {
-		return 0, err
-	}
-	r.entry, err = r.indexed(e.Offset)
-	return r.entry.Position, err
+	return r.seekTime(math.MaxInt64, upTo)
 }
 
 // latest is like Reader.Latest but starts at the position from. If only part of a batch is in
