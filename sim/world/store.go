@@ -45,6 +45,8 @@ type Store struct {
 	// Written is called after a Put has succeeded, and Deleting before a Delete starts.
 	Written  func(n *Node, name string, data []byte)
 	Deleting func(n *Node, name string)
+	// Listing is called before the first page of a List.
+	Listing func(prefix string)
 	// Writing is called before a Put starts, with the wall time of its node.
 	Writing func(name string, nowMs int64)
 
@@ -135,6 +137,9 @@ func (c *storeClient) Get(ctx context.Context, name string, offset, length int64
 
 func (c *storeClient) List(ctx context.Context, prefix, after string, limit int) ([]object.Info, error) {
 	c.fence.Enter(OpStoreList, prefix)
+	if c.store.Listing != nil && after == "" {
+		c.store.Listing(prefix)
+	}
 	list, err := c.Client.List(ctx, prefix, after, limit)
 	c.fence.Leave(OpStoreList, prefix)
 	return list, err

@@ -13,12 +13,15 @@ import (
 
 // diskAlarms lists the events that ask an operator to repair a disk or a log.
 var diskAlarms = [...]string{
-	"journal-damaged", "damage-found", "no-good-copy", "log-directory-offline", "log-read-failed", "log-cleaning-failed",
+	journalDamaged, "damage-found", "no-good-copy", "log-directory-offline", "log-read-failed", "log-cleaning-failed",
 	"replica-offline", "coordinator-load-failed", "metadata-snapshot-failed", recordsLost,
 }
 
-// recordsLost is the alarm that a leader raises for the loss of another node.
-const recordsLost = "tier-records-lost"
+// A power loss can cause these alarms.
+const (
+	journalDamaged = "journal-damaged"   // for a torn commit
+	recordsLost    = "tier-records-lost" // on a leader, for the loss of any node
+)
 
 // missingKey is the text of an error that blames a key and not the disk. A broker can receive a batch
 // before the key server has opened its ring.
@@ -36,6 +39,7 @@ type diskRecord struct {
 	unsound bool
 	// fullUntil is the time until which a full disk explains an alarm.
 	fullUntil int64
+	lostPower bool
 }
 
 func (d diskRecord) after(mark string, at int64) diskRecord {
@@ -57,12 +61,19 @@ func (l *losses) markDisk(node int32, mark string, at int64) {
 	l.disks[node] = l.disks[node].after(mark, at)
 }
 
-// explainsAlarm reports whether a fault of a node's own disk may cause an alarm at a time.
-func (l *losses) explainsAlarm(node int32, at int64) bool {
+// diskOf returns what has happened to a node's disk. An offline log directory counts as unsound.
+func (l *losses) diskOf(node int32) diskRecord {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, lostPower := l.power[node]
-	return lostPower || l.gaveUp[node] || l.disks[node].unsound || at < l.disks[node].fullUntil
+	d := l.disks[node]
+	_, d.lostPower = l.power[node]
+	d.unsound = d.unsound || l.gaveUp[node]
+	return d
+}
+
+// explains reports whether the faults of a disk may cause an alarm at a time.
+func (d diskRecord) explains(alarm string, at int64) bool {
+	return d.unsound || at < d.fullUntil || d.lostPower && (alarm == journalDamaged || alarm == recordsLost)
 }
 
 // checkAlarm reports a disk alarm of a node whose disk has kept all data. Such an alarm shows a
@@ -71,19 +82,31 @@ func (r *run) checkAlarm(n *world.Node, e event.Event) {
 	if !slices.Contains(diskAlarms[:], e.Kind()) {
 		return
 	}
-	if r.plan.CopiesLostMax > 0 { // a script may damage disks without the injector
-		return
-	}
-	if !r.ledger.Intact() { // replicas can copy corruption from each other
+	f := partitionOf(e)
+	rotten := slices.ContainsFunc(r.losses.rottenBatches(), func(b RottenBatch) bool { return b.PartitionKey == f })
+	if rotten || f.Topic != "" && r.ledger.IsCorrupt(f.Name()) { // replicas can copy corruption from each other
 		return
 	}
 	suspects := []*world.Node{n}
 	if e.Kind() == recordsLost {
 		suspects = r.world.Nodes()
 	}
-	explained := slices.ContainsFunc(suspects, func(n *world.Node) bool { return r.losses.explainsAlarm(n.ID, r.recorder.Now()) })
+	explained := slices.ContainsFunc(suspects, func(n *world.Node) bool { return r.losses.diskOf(n.ID).explains(e.Kind(), r.recorder.Now()) })
 	attrs := fmt.Sprint(e.Attrs())
 	if !explained && !strings.Contains(attrs, missingKey) {
 		r.falseBelief("false-alarm", fmt.Sprintf("%s logs %s %s, although its disk has not failed", n.Host, e.Kind(), attrs))
 	}
+}
+
+// partitionOf returns the partition that an event names, or the zero value.
+func partitionOf(e event.Event) (f PartitionKey) {
+	for _, attr := range e.Attrs() {
+		switch attr.Key {
+		case "topic":
+			f.Topic = attr.Value.String()
+		case "partition":
+			f.Partition = int32(attr.Value.Int64())
+		}
+	}
+	return f
 }

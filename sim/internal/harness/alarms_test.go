@@ -20,8 +20,9 @@ func TestOnlyItsOwnDiskExplainsTheAlarmOfANode(t *testing.T) {
 		{"hang", 1, 0, false},
 	} {
 		l := newLosses()
+		l.powerLoss(1, 0) // it explains no offline replica
 		l.markDisk(c.node, c.mark, 0)
-		got := l.explainsAlarm(1, int64(c.after))
+		got := l.diskOf(1).explains("replica-offline", int64(c.after))
 		if got != c.want {
 			t.Errorf("%v after the mark %s of node %d, an alarm of node 1 is explained: %v, want %v", c.after, c.mark, c.node, got, c.want)
 		}

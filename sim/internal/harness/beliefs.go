@@ -213,14 +213,3 @@ func (r *run) recordWatermarks(stop <-chan struct{}) {
 		}
 	}
 }
-
-// mayFillDisks reports whether a disk may become full.
-func (r *run) mayFillDisks() bool {
-	for _, m := range r.world.Marks.All() {
-		if m.Name == "disk.full" && m.Fired > 0 { // an aimed fault need not be one of the plan's
-			return true
-		}
-	}
-	small := slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
-	return small || slices.Contains(r.plan.Faults.Names(), "disk-full")
-}

@@ -94,21 +94,14 @@ func (l *losses) isDamaged(node int32, f PartitionKey) bool {
 	return l.damaged[ReplicaKey{node, f}] || slices.Contains(l.rotten, ReplicaKey{node, f})
 }
 
-// rot records corruption that the brokers must repair. Scans skip the replica until takeRotten.
-func (l *losses) rot(c ReplicaKey) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !slices.Contains(l.rotten, c) {
-		l.rotten = append(l.rotten, c)
-	}
-}
-
-// rotBatch is like rot, and also records the corrupt batch.
+// rotBatch records corruption that the brokers must repair. Scans skip the replica until takeRotten.
 func (l *losses) rotBatch(b RottenBatch) {
-	l.rot(b.ReplicaKey)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.batches = append(l.batches, b)
+	if !slices.Contains(l.rotten, b.ReplicaKey) {
+		l.rotten = append(l.rotten, b.ReplicaKey)
+	}
 }
 
 func (l *losses) rottenBatches() []RottenBatch {

@@ -90,7 +90,7 @@ func (r *run) finish() error {
 	if err := r.stopAll(); err != nil {
 		return broken("clean stop: %w", err)
 	}
-	r.trials.Finish(r.losses.none(true))
+	r.trials.Finish(r.keptIndexes)
 	if homes != nil {
 		r.reportReplicas(homes)
 		r.scan(homes)

@@ -42,15 +42,7 @@ func (r *run) noteRepair(e event.Event) {
 	if e.Kind() != "corruption-repaired" {
 		return
 	}
-	var f PartitionKey
-	for _, attr := range e.Attrs() {
-		switch attr.Key {
-		case "topic":
-			f.Topic = attr.Value.String()
-		case "partition":
-			f.Partition = int32(attr.Value.Int64())
-		}
-	}
+	f := partitionOf(e)
 	for _, n := range r.world.Nodes() {
 		if r.corruptNow(ReplicaKey{n.ID, f}) {
 			return
@@ -72,20 +64,14 @@ func (r *run) repaired() error {
 	rotten := r.losses.takeRotten()
 	for until := r.recorder.Now() + int64(repairMax); len(rotten) > 0; r.world.Sleep(repairPoll, nil) {
 		var left int64
-		var unused []ReplicaKey
 		for _, c := range rotten {
 			corrupt, inUse := r.corruption(c)
 			if inUse {
 				left += corrupt
-			} else if corrupt > 0 {
-				unused = append(unused, c)
 			}
 		}
 		if left == 0 || r.recorder.Now() >= until {
 			r.leftovers = append(r.leftovers, history.Leftover{What: "corrupt segments", Count: left})
-			for _, c := range unused {
-				r.losses.rot(c) // the final scan would read the corrupt batches
-			}
 			break
 		}
 	}
@@ -122,6 +108,19 @@ func (r *run) corruption(c ReplicaKey) (corrupt int64, inUse bool) {
 	return corrupt, len(remaining) == 0 || slices.ContainsFunc(remaining, func(b RottenBatch) bool {
 		return strings.HasPrefix(b.Batch.File, dir) && b.Batch.LastOffset() >= log.Start
 	})
+}
+
+// afterRot returns the part of a replica's segments that follows its last corrupt batch. Brokers do not repair
+// deleted batches.
+func afterRot(segments [][]byte, rotten []RottenBatch, c ReplicaKey) [][]byte {
+	for _, b := range rotten {
+		i := slices.IndexFunc(segments, func(raw []byte) bool { return b.ReplicaKey == c && bytes.Contains(raw, b.Batch.Raw) })
+		if i >= 0 {
+			segments = segments[i:]
+			_, segments[0], _ = bytes.Cut(segments[0], b.Batch.Raw)
+		}
+	}
+	return segments
 }
 
 // FileBatch is a batch in a segment file.

@@ -134,7 +134,7 @@ func (r *run) scan(homes map[ReplicaKey]bool) {
 				}
 				home, known := homes[ReplicaKey{n.ID, f}]
 				at := path.Join(dir, f.Name())
-				for _, raw := range FilesIn(n, at, isLog) {
+				for _, raw := range afterRot(FilesIn(n, at, isLog), r.losses.rottenBatches(), ReplicaKey{n.ID, f}) {
 					raw = r.plan.Secrets.PlainLog(raw, topic.ID, f.Partition)
 					r.scanner.Scan(n.ID, topic, f.Partition, raw, final && (home || !known) && !r.strays[n.Host+":"+at])
 				}
@@ -166,6 +166,13 @@ func (r *run) findStrays() {
 			}
 		}
 	}
+}
+
+// mayKeepCopy reports whether a node may keep a second copy of a replica. Either the replica was in a log
+// directory that went offline (ADR 0018), or the node has lost it during a move while it was down.
+func (r *run) mayKeepCopy(c ReplicaKey) bool {
+	_, unassigned := r.surveyor.unassigned.Load(c)
+	return unassigned || r.losses.diskOf(c.Node).unsound && r.losses.isAffected(c.Node, c.PartitionKey)
 }
 
 // DirectoryID returns the ID of a node's log directory.

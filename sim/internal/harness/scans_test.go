@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/moldau/moldau/broker/kafka"
@@ -8,6 +9,15 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/sim/workload"
 )
+
+func TestScanResumesAfterTheCorruptBatch(t *testing.T) {
+	own, other := ReplicaKey{Node: 1}, ReplicaKey{Node: 2}
+	rotten := []RottenBatch{{own, FileBatch{Raw: []byte("d")}}, {own, FileBatch{Raw: []byte("repaired")}}, {other, FileBatch{Raw: []byte("f")}}}
+	got := bytes.Join(afterRot(bytes.Fields([]byte("ab cde fg")), rotten, own), []byte(" "))
+	if string(got) != "e fg" {
+		t.Errorf("the scan reads %q, want \"e fg\"", got)
+	}
+}
 
 // TestOwnerOf checks that the leftover directory of a deleted topic is not attributed to a new
 // topic with the same name.

@@ -2,7 +2,6 @@ package harness
 
 import (
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"github.com/moldau/moldau/broker/event"
@@ -163,6 +162,7 @@ type Stage struct {
 	// Expect requires that the metadata satisfies a condition when the clients have stopped.
 	Expect      func(what string, holds func(*metaimage.Image) bool)
 	Image       func() *metaimage.Image           // the most recent metadata that any node has
+	MayKeepCopy func(ReplicaKey) bool             // see run.mayKeepCopy
 	Rotted      func(RottenBatch)                 // see run.rotted
 	Engine      func(seed uint64, episodes int)   // see run.exerciseEngine
 	Succeeds    func(history.Kind, time.Duration) // see history.EventSucceeds
@@ -170,7 +170,6 @@ type Stage struct {
 	NewSite     func(name string) *world.World    // see run.newSite
 	schedule    *replay.Schedule
 	track       *replay.Track // the source of Rand
-	Unassigned  *sync.Map     // see surveyor.unassigned
 }
 
 // Swarm draws a swarm from the named faults.

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/due"
+	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -38,6 +39,7 @@ type tierAudit struct {
 	deleted map[string]int64            // the sequence number that the deleting node had for the partition
 	// committed holds the objects that a root has named.
 	committed map[string]bool
+	listed    map[string]bool // the objects that existed when a broker listed their topic
 	contents  map[string]due.Segment
 	newest    *metaimage.Image
 	roots     map[kafka.TopicPartition]*auditedRoot
@@ -63,10 +65,10 @@ type auditedRoot struct {
 
 func newTierAudit(r *run) *tierAudit {
 	a := &tierAudit{
-		r: r, written: map[string][]byte{}, uploads: map[string][]history.Upload{}, deleted: map[string]int64{}, committed: map[string]bool{}, contents: map[string]due.Segment{},
-		newest: metaimage.New(""), roots: map[kafka.TopicPartition]*auditedRoot{}, reported: map[string]bool{},
+		r: r, written: map[string][]byte{}, uploads: map[string][]history.Upload{}, deleted: map[string]int64{}, committed: map[string]bool{}, listed: map[string]bool{},
+		contents: map[string]due.Segment{}, newest: metaimage.New(""), roots: map[kafka.TopicPartition]*auditedRoot{}, reported: map[string]bool{},
 	}
-	r.plan.Store.Deleting = a.deleting
+	r.plan.Store.Deleting, r.plan.Store.Listing = a.deleting, a.listing
 	r.plan.Store.Written = func(_ *world.Node, name string, data []byte) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -202,6 +204,18 @@ func (a *tierAudit) deleting(n *world.Node, name string) {
 	}
 }
 
+// listing notes the objects that a broker must find if it lists a whole topic.
+func (a *tierAudit) listing(prefix string) {
+	if strings.Count(prefix, "/") != 2 {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, name := range a.r.plan.Store.Bucket.Names() {
+		a.listed[name] = a.listed[name] || strings.HasPrefix(name, prefix)
+	}
+}
+
 // segmentBases returns the base offsets of the segments of a replica, in order.
 func segmentBases(n *world.Node, topic string, partition int32) (bases []int64) {
 	for _, dir := range n.LogDirs() {
@@ -318,28 +332,23 @@ func (a *tierAudit) unnamed() (list []string) {
 	named := a.named()
 	for _, name := range a.r.plan.Store.Bucket.Names() {
 		topic, err := kafka.ParseUUID(strings.Split(name, "/")[1])
-		if strings.Contains(name, "/set-aside/") && a.logsMayDiffer() {
-			continue
-		}
-		// A failed upload to a deleted topic may take effect after its tombstone has ended.
-		if err == nil && !named[name] && (a.newest.Topic(topic) != nil || a.committed[name]) {
+		switch {
+		case err != nil, named[name]:
+		case a.newest.Topic(topic) == nil && !a.committed[name] && !a.listed[name]: // written after the last listing of a deleted topic
+		case a.newest.Topic(topic) != nil && strings.Contains(name, "/set-aside/") && a.logsMayDiffer(topic):
+		default:
 			list = append(list, name)
 		}
 	}
 	return list
 }
 
-// logsMayDiffer reports whether a leader may be missing records that an earlier leader has uploaded
+// logsMayDiffer reports whether a leader of a topic may be missing records that an earlier leader has uploaded
 // without a commit. Only then may it set records aside.
-func (a *tierAudit) logsMayDiffer() bool {
-	unsynced := false
-	for _, t := range a.r.plan.Topics {
-		if t.Unclean || t.Compacted {
-			return true
-		}
-		unsynced = unsynced || t.Durability == history.DurabilityOS
-	}
-	return !a.r.losses.none(unsynced)
+func (a *tierAudit) logsMayDiffer(id kafka.UUID) bool {
+	return slices.ContainsFunc(a.r.topics, func(t *workload.Topic) bool {
+		return t.ID == id && (t.Spec.Unclean || t.Spec.Compacted || !a.r.losses.none(t.Spec.Durability == history.DurabilityOS))
+	})
 }
 
 // objects describes the data objects of a partition by their contents.

@@ -2,7 +2,6 @@ package harness
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/sim/internal/trial"
@@ -31,16 +30,22 @@ func (r *run) attachTrials() {
 	}
 	r.trials = trial.New(trial.Config{
 		World: r.world, Ledger: r.ledger, Rand: r.streams.Stream("trials"), Now: r.watch.Latest, LogDir: r.recoveryOf, Lossy: nothingSurvives{},
-		Sound: r.disksSound, Report: r.falseBelief, Full: r.mayFillDisks(),
+		Sound: r.diskSound, Report: r.falseBelief,
 	})
 }
 
-// disksSound reports whether the disks have had no faults other than delays and missing space.
+// diskSound reports whether a node's disk has had no faults other than delays and missing space.
+func (r *run) diskSound(n *world.Node) bool {
+	return !r.losses.diskOf(n.ID).unsound && !slices.ContainsFunc(r.losses.rottenBatches(), func(b RottenBatch) bool { return b.Node == n.ID })
+}
+
+// disksSound is like diskSound for all nodes.
 func (r *run) disksSound() bool {
-	for _, m := range r.world.Marks.All() {
-		if kind, ok := strings.CutPrefix(m.Name, "disk."); ok && m.Fired > 0 && !slices.Contains(harmlessMarks[:], kind) {
-			return false
-		}
-	}
-	return r.ledger.Intact() && r.losses.none(false)
+	return !slices.ContainsFunc(r.world.Nodes(), func(n *world.Node) bool { return !r.diskSound(n) })
+}
+
+// keptIndexes reports whether no fault may have removed entries from a node's indexes, which need not be durable.
+func (r *run) keptIndexes(n *world.Node) bool {
+	disk := r.losses.diskOf(n.ID)
+	return !disk.lostPower && disk.fullUntil == 0 && !slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
 }

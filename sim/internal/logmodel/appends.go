@@ -225,7 +225,7 @@ func (e *episode) complete(l *log, d seglog.Done) {
 			e.require(d.UpTo == l.written && !l.refused, "%v: the append at %d fails, but the log is written up to %d", l, d.UpTo, l.written)
 			l.machine.Void(d.UpTo)
 			l.cut(d.UpTo)
-			l.refused, l.haunted = true, true
+			l.refused = true
 		}
 	}
 }

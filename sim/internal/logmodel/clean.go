@@ -34,7 +34,7 @@ func (e *episode) clean(l *log) {
 	e.checkPlan(l, j)
 	j.Tail = e.rand.IntN(4) == 0 && j.Plan.Tail(v.Segments, oneOf(e.rand, v.Segments...).Base)
 	e.note("%v: clean %+v, tail %t", l, j.Plan, j.Tail)
-	l.rough, l.indexed = true, max(l.indexed, j.Plan.To)
+	l.detailedFrom, l.indexed = max(l.detailedFrom, j.Plan.To), max(l.indexed, j.Plan.To)
 	for _, b := range before {
 		for _, r := range b.Records {
 			if b.horizon >= 0 && b.horizon <= j.Now && !j.Away && !j.Tail && r.Value == nil && !l.mustKeep(j, b.offset(&r)) {

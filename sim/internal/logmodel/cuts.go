@@ -1,10 +1,6 @@
 package logmodel
 
-import (
-	"slices"
-
-	"github.com/moldau/moldau/broker/seglog"
-)
+import "github.com/moldau/moldau/broker/seglog"
 
 // truncate truncates a log at a random offset above its high watermark.
 func (e *episode) truncate(l *log) {
@@ -33,8 +29,6 @@ func (e *episode) truncateTo(l *log, base, offset int64) {
 func (l *log) beginTruncation(offset int64) {
 	l.truncateTo = offset
 	l.blur(offset)
-	// The segment is shortened before the later ones are removed, so a kill can leave a gap.
-	l.mayBeDoubtful = offset < last(l.machine.Segments()).Base
 }
 
 // restartLog restarts a log above its end, like a follower that has fallen behind.
@@ -62,7 +56,7 @@ func (e *episode) truncated(l *log, d seglog.Done) {
 	l.machine.Truncated(d.UpTo, *d.Last)
 	l.machine.Producers().Restore(d.Producers)
 	l.cut(d.UpTo)
-	l.truncateTo, l.mayBeDoubtful = -1, false
+	l.truncateTo = -1
 }
 
 // deleteRecords raises the log start offset to a random stable offset.
@@ -75,10 +69,7 @@ func (e *episode) deleteRecords(l *log) {
 // applyRetention deletes the segments that have expired, and rolls the log if all have.
 func (e *episode) applyRetention(l *log) {
 	segments, c := l.machine.Segments(), &l.config
-	now := max(oneOf(e.rand, segments...).MaxTimestamp, 0) + c.RetentionMs + e.between(0, 1)
-	if slices.ContainsFunc(segments, func(s seglog.Segment) bool { return s.Size > 0 && s.MaxTimestamp < 0 }) {
-		return // Kafka uses the time of the file for a segment without records
-	}
+	now := l.lastWrite(e.rand.IntN(len(segments))) + c.RetentionMs + e.between(0, 1)
 	want := 0
 	if c.Delete {
 		want = l.deletable(l.stable(), c.RetentionMs, c.RetentionBytes, now)
@@ -95,17 +86,27 @@ func (l *log) deletable(hw, retentionMs, retentionBytes, now int64) (n int) {
 	for _, s := range segments {
 		size += s.Size
 	}
-	rules := []func(s *seglog.Segment, end int64) bool{
-		func(_ *seglog.Segment, end int64) bool { return end <= l.start },
-		func(s *seglog.Segment, _ int64) bool { return retentionBytes >= 0 && size-s.Size >= retentionBytes },
-		func(s *seglog.Segment, _ int64) bool { return retentionMs >= 0 && now-s.MaxTimestamp > retentionMs },
+	rules := []func(i int) bool{
+		func(i int) bool { return l.segmentEnd(i) <= l.start },
+		func(i int) bool { return retentionBytes >= 0 && size-segments[i].Size >= retentionBytes },
+		func(i int) bool { return retentionMs >= 0 && now-l.lastWrite(i) > retentionMs },
 	}
 	for _, deletes := range rules {
-		for ; n < len(segments) && segments[n].Size > 0 && l.segmentEnd(n) <= hw && deletes(&segments[n], l.segmentEnd(n)); n++ {
+		for ; n < len(segments) && segments[n].Size > 0 && l.segmentEnd(n) <= hw && deletes(n); n++ {
 			size -= segments[n].Size
 		}
 	}
 	return n
+}
+
+// lastWrite returns the time from which the age of segment i counts. A segment without records was last
+// written when the next segment was created. Kafka uses the time of the file.
+func (l *log) lastWrite(i int) int64 {
+	segments := l.machine.Segments()
+	if segments[i].MaxTimestamp >= 0 {
+		return segments[i].MaxTimestamp
+	}
+	return segments[min(i+1, len(segments)-1)].Created
 }
 
 func (l *log) segmentEnd(i int) int64 {

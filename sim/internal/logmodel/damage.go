@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
@@ -22,7 +21,6 @@ func (e *episode) fork(how fault) *episode {
 	c := &episode{shared: e.shared, settings: e.settings}
 	for _, l := range e.logs {
 		l = l.clone()
-		l.short = l.short || e.short
 		l.interrupt(tails)
 		c.logs = append(c.logs, l)
 	}
@@ -90,10 +88,7 @@ func (e *episode) garble(name string) {
 		noise[i] = byte(e.rand.Uint32())
 	}
 	half := append([]byte{}, raw[:len(raw)/2]...)
-	switch {
-	case strings.HasSuffix(name, seglog.TimeIndexSuffix): // no checksum could expose a wrong timestamp
-		noise = half
-	case strings.HasSuffix(name, "checkpoint"): // or a number that lost its last digits
+	if strings.HasSuffix(name, "checkpoint") { // no checksum could expose a number that lost its last digits
 		half = half[:min(len(half), 3)]
 	}
 	e.replace(name, oneOf(e.rand, nil, []byte{}, half, noise))
@@ -123,7 +118,7 @@ func (e *episode) damageHints(l *log, _ []stored, c crash) {
 		e.garble(oneOf(e.rand, names...))
 	}
 	for _, l := range e.logs {
-		l.hwSaved, l.cleanedSaved, l.rough = 0, 0, true
+		l.hwSaved, l.cleanedSaved, l.detailedFrom = 0, 0, l.end()
 	}
 	e.openDirs()
 	e.adoptAll(c)
@@ -132,7 +127,7 @@ func (e *episode) damageHints(l *log, _ []stored, c crash) {
 // forceScan records that a log is damaged, so that recovery reads all its batches.
 func (e *episode) forceScan(l *log, _ []stored, c crash) {
 	e.replace(e.folder(l)+"/"+seglog.StandingFile, oneOf(e.rand, []byte("version: 0\nstanding: damaged\n"), []byte("noise")))
-	l.rough, c.clean = true, false
+	l.detailedFrom, c.clean = l.end(), false
 	e.openDirs()
 	e.require(found(e.dirs[l.dir], l.id).State.Evidence.Recorded == seglog.Damaged, "%v does not stay damaged", l)
 	e.adoptAll(c)
@@ -153,12 +148,12 @@ func (e *episode) damageMarks(l *log, _ []stored, c crash) {
 		e.replace(name, nil)
 	}
 	for _, l := range e.logs {
-		l.forgetful, l.mayBeDoubtful = true, l.mayBeDoubtful || corrupt
+		l.forgetful = true
 	}
 	e.openDirs()
-	standing := seglog.Classify(kafka.DurabilitySync, found(e.dirs[l.dir], l.id).State.Evidence)
+	standing := standingOf(&found(e.dirs[l.dir], l.id).State)
 	e.require(corrupt == (standing == seglog.Doubtful), "%v is %s, and the marks are corrupt: %t", l, standing, corrupt)
-	e.adoptAll(crash{})
+	e.adoptAll(crash{power: corrupt})
 	e.reboot(nil)
 }
 
@@ -166,9 +161,7 @@ func (e *episode) damageMarks(l *log, _ []stored, c crash) {
 // later ones, and classify the log as damaged until the broker clears that.
 func (e *episode) damageSegment(l *log, batches []stored, c crash) {
 	batches = slices.DeleteFunc(batches, func(b stored) bool { return b.BaseOffset <= max(l.start, l.indexed) })
-	// Recovery repeats an exchange whose last rename was not durable, which would undo the damage.
-	swaps := slices.ContainsFunc(e.list(e.folder(l)), func(f vfs.Info) bool { return strings.HasSuffix(f.Name, seglog.SwapSuffix) })
-	if !c.clean || len(batches) == 0 || swaps {
+	if !c.clean || len(batches) == 0 {
 		e.recoverTwice(c)
 		return
 	}
@@ -182,12 +175,10 @@ func (e *episode) damageSegment(l *log, batches []stored, c crash) {
 	}
 	for range 2 {
 		e.openDirs()
+		e.must(e.dirs[l.dir].CutUngranted(l.id, tail.LeaderEpoch)) // no checksum covers the leader epoch
 		st := found(e.dirs[l.dir], l.id).State
-		if st.End > b.BaseOffset && st.Evidence.LastEpoch > tail.LeaderEpoch {
-			return // only the controller knows that it never granted a corrupt epoch
-		}
 		e.require(st.End == b.BaseOffset || st.End == b.end && st.Evidence.LastEpoch > b.LeaderEpoch, "%v has damage at offset %d, and is recovered as %+v", l, b.BaseOffset, st)
-		e.require(seglog.Classify(kafka.DurabilitySync, st.Evidence) == seglog.Damaged, "%v has lost synced records silently: %+v", l, st.Evidence)
+		e.require(standingOf(&st) == seglog.Damaged, "%v has lost synced records silently: %+v", l, st.Evidence)
 		if tail.segment > b.segment {
 			e.checkSaved(l, tail.raw)
 		}
@@ -310,7 +301,7 @@ func (e *episode) damageJournal(c crash) {
 		r := found(e.dirs[l.dir], l.id)
 		e.require(r != nil, "recovery does not find %v", l)
 		e.require(reported || !r.State.Evidence.CommitTouched, "no event reports the commit that makes %v doubtful", l)
-		l.corrupt, l.marked = seglog.Classify(kafka.DurabilitySync, r.State.Evidence) != seglog.Intact, 0
+		l.corrupt, l.marked = standingOf(&r.State) != seglog.Intact, 0
 	}
 	e.adoptAll(c)
 }

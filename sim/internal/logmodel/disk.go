@@ -91,8 +91,10 @@ type disk struct {
 	clock clock.Clock
 	slow  bool
 	wake  func()
-	open  atomic.Int64 // files and locks
-	dead  atomic.Bool  // image is set
+	// isOffline reports whether the log directory of a file is offline.
+	isOffline func(name string) bool
+	open      atomic.Int64 // files and locks
+	dead      atomic.Bool  // image is set
 
 	mu       sync.Mutex
 	rand     *rand.Rand
@@ -101,7 +103,6 @@ type disk struct {
 	injected injection  // the latest
 	until    clock.Mono // the end of a shortage of space or descriptors, or 0
 	image    *memfs.FS  // the contents after a crash
-	closing  bool       // a clean shutdown has begun
 	tails    []string   // the segments that have a tail, or had one when their directory went offline or at the crash
 	misuse   string     // the first call that has broken a rule of direct writes or reservations
 }
@@ -121,18 +122,15 @@ func (d *disk) state() (injection, *memfs.FS) {
 	return d.injected, d.image
 }
 
-func (d *disk) beginClosing() {
+// forget clears the latest fault if it is still x, and reports whether it was.
+func (d *disk) forget(x injection) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.closing = true
-}
-
-// mayBeOffline reports whether the latest fault may have taken a log directory offline. A shutdown
-// cannot wait for descriptors.
-func (d *disk) mayBeOffline() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.injected.fault == ioError || d.injected.fault == noFiles && d.closing
+	if d.injected != x || d.until != 0 {
+		return false
+	}
+	d.injected = injection{}
+	return true
 }
 
 // crash ends the process, unless it has crashed already. All later calls fail.

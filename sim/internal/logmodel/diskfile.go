@@ -108,7 +108,7 @@ func (f *file) Truncate(size int64) (err error) {
 	if err := f.File.Truncate(size); err != nil {
 		return err
 	}
-	if !f.d.mayBeOffline() {
+	if !f.d.isOffline(f.Name()) {
 		f.d.noteTail(f.Name(), false)
 	}
 	return nil
@@ -189,9 +189,9 @@ func (f *directFile) WriteAt(b []byte, at int64) (_ int, err error) {
 }
 
 // Close ends a tail. Its segment must be complete and have no reserved space, unless the log
-// directory may be offline.
+// directory is offline.
 func (f *directFile) Close() error {
-	if !f.d.mayBeOffline() {
+	if !f.d.isOffline(f.name) {
 		f.d.noteTail(f.name, false)
 		if hasReserved(f.stager.File()) {
 			f.d.reportMisuse(f.name + " keeps reserved space after its tail is closed")

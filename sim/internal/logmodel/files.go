@@ -87,7 +87,7 @@ func (e *episode) scan(l *log) (batches []stored) {
 			batches, raw, next, want.Size = append(batches, b), raw[len(b.raw):], b.end, want.Size+int64(len(b.raw))
 		}
 		if s != want && s.Size == want.Size && s.Base < min(l.indexed, l.found) && s.MaxTimestamp >= want.MaxTimestamp {
-			want, e.exactIndexes = s, false // recovery does not notice a compaction that keeps the size
+			want, l.indexedFrom = s, max(l.indexedFrom, s.Base+1) // recovery does not notice a compaction that keeps the size
 		}
 		e.require(s == want, "%v has the segment %+v, but its file has %+v", l, s, want)
 	}
@@ -159,12 +159,12 @@ func (e *episode) checkEpochs(l *log, worker []seglog.EpochStart) {
 func (e *episode) checkKafkaFiles(l *log) {
 	e.checkCheckpoints(l)
 	e.checkCheckpoint(l, seglog.RecoveryPointFile, l.end())
-	err := trial.CheckSegments(e.disk.FS, e.folder(l), l.start, l.end(), e.exactIndexes)
+	err := trial.CheckSegments(e.disk.FS, e.folder(l), l.start, l.end(), l.indexedFrom)
 	e.require(err == nil, "%v after a clean shutdown: %v", l, err)
 	for _, s := range l.machine.Segments() {
 		offsets, times := e.readFile(e.fileName(l, s.Base, seglog.IndexSuffix)), e.readFile(e.fileName(l, s.Base, seglog.TimeIndexSuffix))
 		complete := len(offsets) == 8*s.IndexEntries && (s.MaxTimestamp < 0 || bytes.Contains(times, seglog.AppendTimeEntry(nil, s.Base, seglog.TimeEntry{Timestamp: s.MaxTimestamp, Offset: s.MaxTimestampOffset})))
-		e.require(complete || !e.exactIndexes, "%v: the indexes of %+v have %d and %d bytes", l, s, len(offsets), len(times))
+		e.require(complete || s.Base < l.indexedFrom, "%v: the indexes of %+v have %d and %d bytes", l, s, len(offsets), len(times))
 	}
 	if l.start == l.end() {
 		return
@@ -175,11 +175,11 @@ func (e *episode) checkKafkaFiles(l *log) {
 	}
 	got := e.readFile(e.folder(l) + "/" + seglog.LeaderEpochFile)
 	e.require(bytes.Equal(got, want), "%v: the leader epoch file has %q, not %q", l, got, want)
-	if n := l.machine.Producers().Len(); n > 0 && !l.rough {
+	if l.machine.Producers().Len() > 0 {
 		entries, err := seglog.DecodeSnapshot(e.readFile(e.fileName(l, l.end(), seglog.SnapshotSuffix)))
-		e.require(err == nil || !e.exactIndexes, "%v: the last producer snapshot is unreadable: %v", l, err)
+		e.require(err == nil || l.end() < l.indexedFrom, "%v: the last producer snapshot is unreadable: %v", l, err)
 		if loose := l.clone(); err == nil {
-			loose.rough = true // a snapshot has only the last batches
+			loose.detailedFrom = l.end() // a snapshot has only the last batches
 			e.checkProducers(loose, "the last snapshot", entries)
 		}
 	}

@@ -55,19 +55,16 @@ type log struct {
 	truncateTo, restartAt      int64
 	restartKeeps               bool // the restart keeps the producers
 
-	// refused is set from a failed append until the log resumes. haunted is set if the bytes of such an
-	// append, or of an interrupted truncation, may reappear after a power loss.
-	refused, haunted bool
-	// mayBeDoubtful is set during a truncation that removes segments, and after damage. Otherwise a kill
-	// leaves the log intact, even in the middle of a write.
-	mayBeDoubtful bool
+	// refused is set from a failed append until the log resumes.
+	refused bool
 	// corrupt is set while the log may have corrupt bytes.
 	corrupt bool
-	// rough is set if a truncation, a compaction or a fault may have removed details of producers.
+	// A truncation, a compaction or damage may have removed the details of producers below detailedFrom.
+	detailedFrom int64
+	// The indexes and producer snapshots below indexedFrom may be incomplete, because they are not synced.
+	indexedFrom int64
 	// forgetful is set if recovery may not know the deleted batches.
-	rough, forgetful bool
-	// short is set if deleted segments may have been removed without new marks.
-	short bool
+	forgetful bool
 	// vague holds the producers that the log may have forgotten.
 	vague map[int64]bool
 	// The cleaner has seen the keys below indexed, and may remove the tombstones and markers in expired.
@@ -103,7 +100,7 @@ func (l *log) below(offset int64) []*entry { return l.history[:len(l.history)-le
 func (l *log) cut(offset int64) {
 	l.history = slices.Clip(l.below(offset))
 	l.written, l.durable, l.marked = min(l.written, offset), min(l.durable, offset), min(l.marked, offset)
-	l.cold = min(l.cold, offset)
+	l.cold, l.detailedFrom, l.indexedFrom = min(l.cold, offset), min(l.detailedFrom, offset), min(l.indexedFrom, offset+1)
 }
 
 // restart applies the pending restart.

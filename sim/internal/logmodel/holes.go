@@ -36,10 +36,11 @@ func (e *episode) corruptible(l *log) (batches, candidates []stored) {
 
 // makeHole flips a bit of a batch, and ends the step's fault, because a failed read is corruption too.
 func (e *episode) makeHole(l *log, b stored) logdir.Hole {
+	e.disk.arm(noFault)
+	e.await("the end of a shortage", func() bool { return !e.disk.relieve() })
 	size := int64(len(b.raw))
 	l.corrupt = true
 	e.flip(e.disk.FS, e.fileName(l, b.segment, seglog.LogSuffix), b.position+e.rand.Int64N(oneOf(e.rand, 17, 61, size)))
-	e.disk.arm(noFault)
 	return logdir.Hole{From: b.BaseOffset, To: b.end, Position: b.position, Size: size}
 }
 
@@ -84,10 +85,6 @@ func (e *episode) corrupt(l *log) {
 	hole := e.makeHole(l, b)
 	v := e.isolate(l, hole)
 	i := slices.IndexFunc(v.Segments, func(s seglog.Segment) bool { return s.Base == b.segment })
-	if e.disk.relieve() || e.short {
-		e.delete(l, l.part)
-		return
-	}
 	for k := range v.Segments {
 		e.require(k != i && len(v.Holes(k)) == 0 || k == i && slices.Equal(v.Holes(k), []logdir.Hole{hole}), "%v: segment %d has the holes %+v, but %+v is corrupt", l, k, v.Holes(k), hole)
 	}
@@ -114,9 +111,9 @@ func (e *episode) isolate(l *log, hole logdir.Hole) *logdir.CleanView {
 		e.must(err)
 		_, err = v.Batches(hole.From, 1)
 		e.checkAlive()
-		e.require(errors.Is(err, logdir.ErrCorrupt) && l.part.Isolate(err) || e.short, "%v: a read of %+v returns %v", l, hole, err)
+		e.require(errors.Is(err, logdir.ErrCorrupt) && l.part.Isolate(err), "%v: a read of %+v returns %v", l, hole, err)
 	}
-	e.require(slices.Contains(e.dirs[l.dir].Corrupt(), l.part) || e.short, "%v is not listed as corrupt", l)
+	e.require(slices.Contains(e.dirs[l.dir].Corrupt(), l.part), "%v is not listed as corrupt", l)
 	v, err := l.part.CheckSuspects()
 	e.must(err)
 	e.checkAlive()

@@ -21,7 +21,13 @@ func (e *episode) wait(d time.Duration) bool {
 	e.applyCompletions()
 	e.checkAlive()
 	after, _ := e.disk.state()
-	return !short && !e.disk.relieve() && before == after && after.fault != ioError && (!e.short || d > interval)
+	if short || e.disk.relieve() || before != after || after.fault == ioError {
+		return false
+	}
+	if d > interval && e.disk.forget(after) {
+		e.short = false
+	}
+	return !e.short
 }
 
 // pause waits until the marks must be in the journal.

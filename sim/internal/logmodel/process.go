@@ -63,7 +63,7 @@ type process struct {
 	dirs    []*logdir.Dir
 	woken   chan struct{}
 	buffers atomic.Int64 // that the engine has not released
-	// short is set if the process has run out of space or descriptors.
+	// short is set from a shortage of space or descriptors until the background work has had time to catch up.
 	short bool
 
 	mu          sync.Mutex
@@ -123,7 +123,7 @@ func (e *episode) start(image *memfs.FS) {
 	e.clock.Sleep(time.Millisecond, nil) // the names of deleted directories include the time
 	p := &process{woken: make(chan struct{}, 1), config: e.settings.dir}
 	p.config.Tails = logdir.NewTails(e.settings.tailBytes, e.settings.chunkBytes)
-	p.disk = &disk{FS: image, clock: e.clock, slow: e.settings.slow, wake: p.wake, rand: rand.New(rand.NewPCG(e.rand.Uint64(), 0)), hits: e.hits}
+	p.disk = &disk{FS: image, clock: e.clock, slow: e.settings.slow, wake: p.wake, isOffline: p.isOffline, rand: rand.New(rand.NewPCG(e.rand.Uint64(), 0)), hits: e.hits}
 	image.SetDirect(p.disk.draw(8) > 0)
 	image.Supervise(func() bool { return !p.disk.dead.Load() })
 	e.process = p
@@ -140,7 +140,9 @@ func (e *episode) openDirs() {
 		cfg.OnOffline, cfg.OnCorrupt = func(error) { p.wake() }, func() {}
 		dir, err := logdir.Open(cfg)
 		e.must(err)
+		p.mu.Lock()
 		p.dirs = append(p.dirs, dir)
+		p.mu.Unlock()
 	}
 	e.checkAlive()
 	e.checkReleased(reserved)
@@ -154,17 +156,32 @@ func (p *process) offline() (err error) {
 	return err
 }
 
+// isOffline implements disk.isOffline. Any goroutine may call it.
+func (p *process) isOffline(name string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(p.dirs, func(d *logdir.Dir) bool { return strings.HasPrefix(name, d.Path()) && d.Err() != nil })
+}
+
 // checkAlive ends the step if the process has crashed or a log directory is offline.
 func (e *episode) checkAlive() {
 	e.checkUse()
 	injected, image := e.disk.state()
-	if injected.fault == diskFull || injected.fault == noFiles {
-		e.short, e.exactIndexes = true, false
-	}
+	e.noteShortage(injected)
 	if image != nil {
 		e.must(errDead)
 	}
 	e.must(e.offline())
+}
+
+// noteShortage records that a fault may keep the index entries of the existing segments from being written.
+func (e *episode) noteShortage(injected injection) {
+	e.short = e.short || injected.fault == diskFull || injected.fault == noFiles
+	for _, l := range e.logs {
+		if e.short {
+			l.indexedFrom = l.end() + 1
+		}
+	}
 }
 
 // await applies completions until a condition holds.
@@ -207,11 +224,13 @@ func (e *episode) end(x interruption) (*memfs.FS, crash) {
 	e.note("%v: %v", injected, x.err)
 	e.checkUse()
 	e.checkOnlineIfFull()
-	e.short = e.short || injected.fault == diskFull || injected.fault == noFiles
+	e.noteShortage(injected)
 	switch {
-	case image != nil, e.short && e.closing():
+	case image != nil:
 	case injected.fault == ioError:
 		e.checkReported(injected, x.err)
+	case e.closing() && e.offline() != nil:
+		e.require(injected.fault == noFiles && mentions(e.offline(), vfs.ErrNoFiles), "a shutdown takes a log directory offline: %v", e.offline())
 	default:
 		e.require(e.short && errors.Is(x.err, vfs.ErrNoSpace), "a call fails without a fault: %v", x.err)
 		e.require(e.offline() == nil, "a %s takes a log directory offline: %v", injected.fault, e.offline())
@@ -253,9 +272,7 @@ func (e *episode) stop(f fault) (*memfs.FS, crash) {
 	e.abandon()
 	injected, image := e.disk.state()
 	e.note("the process ends with a %s", injected.fault)
-	e.exactIndexes = e.exactIndexes && injected.fault == kill && !e.short
 	for _, l := range e.logs {
-		l.short = l.short || e.short
 		l.interrupt(e.disk.tailNames())
 	}
 	return image, crash{power: injected.fault == powerLoss}
@@ -272,7 +289,6 @@ func (e *episode) abandon() {
 // shutDown stops the process cleanly and returns its disk.
 func (e *episode) shutDown() (*memfs.FS, crash) {
 	e.note("clean shutdown")
-	e.disk.beginClosing()
 	for _, dir := range e.dirs {
 		e.must(dir.Close(true, brokerEpoch))
 	}
@@ -281,7 +297,7 @@ func (e *episode) shutDown() (*memfs.FS, crash) {
 		e.require(injected.mayBeIgnored(), "a clean shutdown succeeds after an %v", injected)
 	}
 	e.applyCompletions()
-	e.require(e.disk.open.Load() == 0 || e.short, "%d files are open after a clean shutdown", e.disk.open.Load())
+	e.require(e.disk.open.Load() == 0, "%d files are open after a clean shutdown", e.disk.open.Load())
 	e.require(e.buffers.Load() == 0, "%d buffers are not released after a clean shutdown", e.buffers.Load())
 	e.require(e.tailMemory() == 0, "%d bytes for tails are not released after a clean shutdown", e.tailMemory())
 	for _, l := range e.logs {

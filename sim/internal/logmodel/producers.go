@@ -18,6 +18,7 @@ type producer struct {
 	epoch            int16
 	coordinatorEpoch int32
 	timestamp        int64
+	first, last      int64    // the offsets of its first and last batch or marker
 	open             int64    // the first offset of its transaction, or -1
 	marker           int64    // the offset of its last marker, or -1
 	batches          []*entry // of this epoch
@@ -39,10 +40,11 @@ func (l *log) producers() (list []*producer) {
 		}
 		i, found := slices.BinarySearchFunc(list, b.ProducerID, func(p *producer, id int64) int { return cmp.Compare(p.id, id) })
 		if !found {
-			list = slices.Insert(list, i, &producer{id: b.ProducerID, coordinatorEpoch: -1, open: -1, marker: -1})
+			list = slices.Insert(list, i, &producer{id: b.ProducerID, first: b.BaseOffset, coordinatorEpoch: -1, open: -1, marker: -1})
 		}
 		p := list[i]
-		if p.timestamp = b.timestamp; p.epoch != b.ProducerEpoch {
+		p.timestamp, p.last = b.timestamp, b.BaseOffset
+		if p.epoch != b.ProducerEpoch {
 			p.epoch, p.batches = b.ProducerEpoch, nil
 		}
 		if b.Control {
@@ -75,7 +77,7 @@ func (l *log) lostWithMarker(p *producer, recovered []seglog.ProducerEntry) bool
 // blur prepares a truncation to an offset. The log may forget an affected producer only if retention or
 // the cleaner has removed the batches from which it would restore that producer.
 func (l *log) blur(offset int64) {
-	l.rough = true
+	l.detailedFrom = l.end()
 	for _, b := range l.from(offset) {
 		removed := slices.ContainsFunc(l.below(max(l.start, l.indexed)), func(x *entry) bool { return x.ProducerID == b.ProducerID })
 		if b.ProducerID >= 0 && removed {
@@ -104,29 +106,33 @@ func (e *episode) checkProducers(l *log, component string, entries []seglog.Prod
 		if i := slices.IndexFunc(entries, func(x seglog.ProducerEntry) bool { return x.ProducerID == p.id }); i >= 0 {
 			x = entries[i]
 		}
-		ok := x.FirstTxnOffset == p.open && (l.vague[p.id] || p.matches(&x, l.rough))
+		ok := x.FirstTxnOffset == p.open && (l.vague[p.id] || p.matches(&x, l.detailedFrom))
 		e.require(ok, "%v: %s has %+v for the producer %+v", l, component, x, *p)
 	}
 }
 
-// matches reports whether x describes the producer. If rough is set, x may miss older details.
-func (p *producer) matches(x *seglog.ProducerEntry, rough bool) bool {
+// matches reports whether x describes the producer. Except for the last batch, x may miss the details below
+// detailedFrom.
+func (p *producer) matches(x *seglog.ProducerEntry, detailedFrom int64) bool {
+	switch {
+	case x.ProducerID != p.id, x.Epoch != p.epoch,
+		x.CoordinatorEpoch != p.coordinatorEpoch && max(p.first, p.marker) >= detailedFrom,
+		x.Timestamp != p.timestamp && p.last >= detailedFrom:
+		return false
+	}
 	batches := cached(x)
-	if x.ProducerID != p.id || x.Epoch != p.epoch || len(batches) < min(len(p.batches), 1) {
+	if len(batches) > 0 && len(p.batches) == 0 || len(batches) > len(p.batches) && p.first >= detailedFrom {
 		return false
 	}
-	if !rough && (x.CoordinatorEpoch != p.coordinatorEpoch || x.Timestamp != p.timestamp || len(batches) < min(len(p.batches), cachedBatches)) {
-		return false
-	}
-	for i, c := range slices.Backward(batches) {
-		k := len(p.batches) - len(batches) + i
-		if rough && i < len(batches)-1 {
+	for age := range min(len(p.batches), max(len(batches), cachedBatches)) {
+		b := p.batches[len(p.batches)-1-age]
+		if age > 0 && b.BaseOffset < detailedFrom {
 			break
 		}
-		if k < 0 {
+		if age >= len(batches) {
 			return false
 		}
-		b := p.batches[k]
+		c := batches[len(batches)-1-age]
 		if c.LastOffset != b.end-1 || int(c.OffsetDelta) != len(b.Records)-1 || c.LastSequence != records.Sequence(b.BaseSequence, c.OffsetDelta) {
 			return false
 		}
@@ -143,7 +149,7 @@ func (e *episode) checkVerdicts(l *log, p *producer) {
 	}
 	for i, b := range slices.Backward(p.batches) {
 		switch age := len(p.batches) - 1 - i; {
-		case age == 0 || age < cachedBatches && !l.rough:
+		case age == 0 || age < cachedBatches && b.BaseOffset >= l.detailedFrom:
 			c := expect(e.describe(b.raw), seglog.Duplicate)
 			e.require(c.BaseOffset == b.BaseOffset && c.LastOffset == b.end-1, "%v: the retry of offset %d gets %+v", l, b.BaseOffset, c)
 		case age < 2*cachedBatches:
@@ -161,7 +167,7 @@ func (e *episode) checkVerdicts(l *log, p *producer) {
 	if p.open >= 0 {
 		expect(outside, seglog.InvalidTxn)
 	}
-	if marker.EndsTransaction(true, p.coordinatorEpoch-1, 1); !l.rough {
+	if marker.EndsTransaction(true, p.coordinatorEpoch-1, 1); max(p.first, p.marker) >= l.detailedFrom {
 		expect(marker, seglog.CoordinatorFenced)
 	}
 	e.require(l.machine.Producers().Begins(&next) == (next.Transactional && p.open < 0), "%v: wrong start of a transaction of %+v", l, *p)
@@ -183,14 +189,14 @@ func (e *episode) expireProducers(l *log) {
 		settled := p.open < 0 && p.marker < l.hw && (len(p.batches) == 0 || (*last(p.batches)).end <= end)
 		if !l.vague[p.id] {
 			e.require(kept || settled, "%v: the active producer %+v has expired", l, *p)
-			e.require(l.rough || kept != (settled && p.timestamp <= wall), "%v: the producer %+v is kept: %t", l, *p, kept)
+			e.require(p.last < l.detailedFrom || kept != (settled && p.timestamp <= wall), "%v: the producer %+v is kept: %t", l, *p, kept)
 		}
-		if !kept || settled && (l.rough || l.vague[p.id]) {
+		if !kept || settled && (p.last < l.detailedFrom || l.vague[p.id]) {
 			l.vague[p.id], removed = true, append(removed, p.id)
 		}
 	}
 	v, err := l.part.View() // waits for the operation, which must not see a later high watermark
-	if e.must(err); len(removed) > 0 && !l.rough {
+	if e.must(err); len(removed) > 0 && l.detailedFrom == 0 {
 		held, err := v.Producers()
 		e.must(err)
 		e.require(len(held) == len(entries), "%v: the disk worker has %d producers after their expiry, not %d", l, len(held), len(entries))

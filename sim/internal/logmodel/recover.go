@@ -52,11 +52,15 @@ func (e *episode) adoptAll(c crash) {
 		e.locate(l)
 		r := found(e.dirs[l.dir], l.id)
 		switch {
-		case l.deleting, l.corrupt, l.creating && r == nil:
+		case l.deleting, l.creating && r == nil:
 			e.forget(l)
 		case r == nil:
 			e.require(false, "recovery does not find %v", l)
-		case c.power && l.unaccountable(&r.State):
+		case l.corrupt:
+			e.require(r.State.End >= l.durable || standingOf(&r.State) != seglog.Intact, "%v is truncated silently: %+v", l, r.State)
+			e.forget(l)
+		case c.power && l.isHeadless(&r.State):
+			e.require(standingOf(&r.State) == seglog.Damaged, "%v has lost its first segment silently: %+v", l, r.State)
 			e.forget(l)
 		default:
 			e.checkRecovered(l, &r.State, c)
@@ -73,10 +77,13 @@ func (e *episode) adoptAll(c crash) {
 	}
 }
 
-// unaccountable reports whether a power loss may have left a log that the model cannot describe.
-func (l *log) unaccountable(st *seglog.State) bool {
-	headless := l.durable == l.origin && st.LogStart > l.start && st.LogStart != l.restartAt // only a later segment of a new log survives
-	return headless || l.haunted && st.End > l.durable
+func standingOf(st *seglog.State) seglog.Standing {
+	return seglog.Classify(kafka.DurabilitySync, st.Evidence)
+}
+
+// isHeadless reports whether only a later segment survives of a log that has never been synced.
+func (l *log) isHeadless(st *seglog.State) bool {
+	return l.durable == l.origin && st.LogStart > l.start && st.LogStart != l.restartAt
 }
 
 // checkRecovered checks that recovery has found everything that was acknowledged.
@@ -89,8 +96,8 @@ func (e *episode) checkRecovered(l *log, st *seglog.State, c crash) {
 	if injected, _ := e.disk.state(); injected.fault != noFault { // an unreadable checkpoint counts as empty
 		l.hwSaved, l.cleanedSaved = 0, 0
 	}
-	if x.Recorded == seglog.Damaged { // recovery has rebuilt the indexes with the default interval
-		e.exactIndexes = false
+	if c.power || x.Recorded == seglog.Damaged { // a scan rebuilds the indexes with the default interval
+		l.indexedFrom = st.End + 1
 	}
 	least, marked := l.written, l.marked
 	if c.power {
@@ -107,8 +114,8 @@ func (e *episode) checkRecovered(l *log, st *seglog.State, c crash) {
 	x.Recorded, l.marked = seglog.Intact, min(l.marked, x.SyncedThrough)
 	standing := seglog.Classify(kafka.DurabilitySync, x)
 	e.require(standing != seglog.Damaged && (!c.clean || x.Clean && standing == seglog.Intact), "%v is %s after %+v", l, standing, c)
-	e.require(standing == seglog.Intact || c.power || l.mayBeDoubtful, "%v is %s after a kill", l, standing)
-	if below := l.below(st.End); st.End > l.origin && (st.End > st.LogStart || (!l.forgetful && !l.short)) {
+	e.require(standing == seglog.Intact || c.power, "%v is %s after a kill", l, standing)
+	if below := l.below(st.End); st.End > l.origin && (st.End > st.LogStart || !l.forgetful) {
 		e.require(x.LastEpoch == (*last(below)).LeaderEpoch, "%v ends in epoch %d, not %d", l, (*last(below)).LeaderEpoch, x.LastEpoch)
 	}
 }
@@ -118,21 +125,16 @@ func (e *episode) accept(l *log, st *seglog.State) {
 	l.cut(st.End)
 	e.require(l.end() == st.End, "%v is recovered up to %d, where no batch ends", l, st.End)
 	l.start, l.started, l.written, l.durable = st.LogStart, st.LogStart, st.End, st.End
-	l.haunted = l.haunted || l.truncateTo >= 0
 	l.creating, l.refused, l.truncateTo, l.restartAt = false, false, -1, -1
-	l.mayBeDoubtful = false
 	l.epoch++
 	for _, p := range l.producers() {
 		if l.lostWithMarker(p, st.Producers) || l.forgetful && (len(p.batches) == 0 || (*last(p.batches)).BaseOffset < l.start) {
 			l.vague[p.id] = true
 		}
 	}
-	for _, x := range st.Producers {
-		if l.short && x.LastOffset < 0 { // it was saved with later batches, which the crash may have lost
-			l.vague[x.ProducerID] = true
-		}
+	if l.forgetful {
+		l.detailedFrom = st.End
 	}
-	l.rough = l.rough || l.forgetful || l.short
 	e.checkProducers(l, "recovery", st.Producers)
 }
 
@@ -144,7 +146,7 @@ func (e *episode) adopt(l *log) {
 	v, err := p.View()
 	e.must(err)
 	e.require(v.Cleaned <= l.indexed, "%v counts as compacted up to %d, not at most %d", l, v.Cleaned, l.indexed)
-	e.require(v.Cleaned >= l.cleanedSaved || l.forgetful || l.short, "%v counts as compacted up to %d, not at least %d", l, v.Cleaned, l.cleanedSaved)
+	e.require(v.Cleaned >= l.cleanedSaved || l.forgetful, "%v counts as compacted up to %d, not at least %d", l, v.Cleaned, l.cleanedSaved)
 	l.cleaned, l.cleanedSaved, l.hwSaved = v.Cleaned, 0, 0
 	e.must(p.SetStanding(seglog.Intact))
 }
@@ -158,7 +160,6 @@ func (e *episode) cutUngranted(l *log) {
 	}
 	x, before := *last(epochs), found(dir, l.id).State
 	e.note("%v: epoch %d at %d is not granted", l, x.Epoch, x.Offset)
-	l.machine = seglog.NewLog(l.config, before)
 	l.beginTruncation(x.Offset)
 	e.must(dir.CutUngranted(l.id, x.Epoch-1))
 	e.checkAlive()

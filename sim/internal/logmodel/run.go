@@ -46,8 +46,6 @@ type episode struct {
 	*process
 	settings settings
 	logs     []*log
-	// exactIndexes is set until a fault may have removed index entries, which are never durable.
-	exactIndexes bool
 }
 
 // violation is the panic that ends a run. interruption is the panic that ends a step after a fault.
@@ -99,7 +97,7 @@ func Run(cfg Config) (err error) {
 }
 
 func (s *shared) runEpisode() {
-	e := &episode{shared: s, settings: drawSettings(s.rand), exactIndexes: true}
+	e := &episode{shared: s, settings: drawSettings(s.rand)}
 	s.lines = s.lines[:0]
 	defer e.abandon()
 	image := memfs.New()

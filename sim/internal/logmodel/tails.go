@@ -176,10 +176,14 @@ func (e *episode) checkUse() {
 }
 
 // checkOnlineIfFull checks that a full disk alone has taken no log directory offline, even during a
-// shutdown or before a crash. It compares texts, because such errors deliberately do not wrap their cause.
+// shutdown or before a crash.
 func (e *episode) checkOnlineIfFull() {
 	for _, x := range emitted[logdir.DirectoryOffline](e.process) {
-		has := func(cause error) bool { return strings.Contains(x.Err.Error(), cause.Error()) }
-		e.require(!has(vfs.ErrNoSpace) || has(vfs.ErrNoFiles) || has(errInjected) || has(errDead), "a full disk takes %s offline: %v", x.Dir, x.Err)
+		e.require(!mentions(x.Err, vfs.ErrNoSpace) || mentions(x.Err, vfs.ErrNoFiles, errInjected, errDead), "a full disk takes %s offline: %v", x.Dir, x.Err)
 	}
+}
+
+// mentions compares texts, because the errors of an offline log directory deliberately do not wrap their cause.
+func mentions(err error, causes ...error) bool {
+	return slices.ContainsFunc(causes, func(cause error) bool { return strings.Contains(err.Error(), cause.Error()) })
 }

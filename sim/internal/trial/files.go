@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -44,22 +45,22 @@ type stored struct {
 }
 
 // CheckSegments checks that the segments of a log have valid batches for all offsets from start to
-// end. If indexes is set, it also compares the index files with those batches.
-func CheckSegments(disk vfs.FS, dir string, start, end int64, indexes bool) error {
+// end. It also compares the index files of the segments from the offset indexedFrom on with those batches.
+func CheckSegments(disk vfs.FS, dir string, start, end, indexedFrom int64) error {
 	infos, err := disk.List(dir)
 	if err != nil {
 		return err
 	}
-	var bases []int64
+	files := map[int64]string{}
 	for _, info := range infos {
-		if strings.HasSuffix(info.Name, ".swap") {
-			return nil // the last rename of a cleaned segment is not synced, because recovery repeats it
-		}
-		if base, err := strconv.ParseInt(strings.TrimSuffix(info.Name, ".log"), 10, 64); err == nil {
-			bases = append(bases, base)
+		digits, suffix, _ := strings.Cut(info.Name, ".")
+		base, err := strconv.ParseInt(digits, 10, 64)
+		// The last rename of a cleaned segment is not synced, because recovery repeats it.
+		if err == nil && (suffix == "log.swap" || suffix == "log" && files[base] == "") {
+			files[base] = path.Join(dir, info.Name)
 		}
 	}
-	slices.Sort(bases)
+	bases := slices.Sorted(maps.Keys(files))
 	for len(bases) > 1 && bases[1] <= start {
 		bases = bases[1:]
 	}
@@ -70,7 +71,7 @@ func CheckSegments(disk vfs.FS, dir string, start, end int64, indexes bool) erro
 		}
 		name := path.Join(dir, fmt.Sprintf("%020d", base))
 		var batches []stored
-		if batches, next, err = scan(disk, name+".log", base); err == nil && indexes {
+		if batches, next, err = scan(disk, files[base], base); err == nil && base >= indexedFrom {
 			err = checkIndexes(disk, name, base, batches)
 		}
 		if err != nil {

@@ -21,27 +21,33 @@ type dirCopy struct {
 	cfg  *Config
 	disk *memfs.FS
 	path string
-	// indexes is set if the index files must be exact. They are not synced, so a power loss may leave
-	// stale entries.
-	indexes bool
+	// indexedFrom is the offset from which the index files must be exact. They are not synced, so a power
+	// loss may leave stale entries.
+	indexedFrom int64
 	// before holds the logs of the copy before its clean shutdown, by directory name.
 	before map[string]seglog.State
 }
 
-func stoppedCleanly(n *world.Node) bool {
-	_, err := n.Disk.Peek().Stat(path.Join(n.LogDirs()[0], seglog.CleanShutdownFile))
+// foundLog is a log that recovery has found in a copy.
+type foundLog struct {
+	truth.Recovered
+	id       probe.Partition
+	arriving bool // it is the target of a move
+}
+
+func stoppedCleanly(n *world.Node, dir string) bool {
+	_, err := n.Disk.Peek().Stat(path.Join(dir, seglog.CleanShutdownFile))
 	return err == nil
 }
 
 func nameOf(log *logdir.Recovered) string { return fmt.Sprintf("%s-%d", log.Topic, log.ID.Partition) }
 
 // recoverAndStop recovers the copy, opens all its logs and shuts it down cleanly.
-func (c *dirCopy) recoverAndStop() (map[probe.Partition]truth.Recovered, error) {
+func (c *dirCopy) recoverAndStop() (logs []foundLog, err error) {
 	dir, err := logdir.Open(c.cfg.LogDir(c.disk, c.path))
 	if err != nil {
 		return nil, err
 	}
-	logs := map[probe.Partition]truth.Recovered{}
 	c.before = map[string]seglog.State{}
 	for _, log := range dir.Recovered() {
 		if err = log.Err; err != nil {
@@ -50,11 +56,18 @@ func (c *dirCopy) recoverAndStop() (map[probe.Partition]truth.Recovered, error) 
 		st, found := log.State, log.State.Evidence
 		found.Recorded = seglog.Intact
 		c.before[nameOf(&log)] = st
-		logs[probe.Partition{Topic: log.Topic, TopicID: log.ID.Topic, Index: log.ID.Partition}] = truth.Recovered{
+		recovered := truth.Recovered{
 			Start: st.LogStart, End: st.End, LastEpoch: found.LastEpoch, Damaged: seglog.Classify(kafka.DurabilitySync, found) == seglog.Damaged,
 			Epochs: replica.InspectEpochs(st.Epochs), Producers: replica.InspectProducers(st.Producers),
 		}
-		if _, _, err = dir.Adopt(log.ID, logdir.Options{}); err != nil {
+		id := probe.Partition{Topic: log.Topic, TopicID: log.ID.Topic, Index: log.ID.Partition}
+		logs = append(logs, foundLog{recovered, id, slices.Contains(dir.Arrivals(), log.ID)})
+		var p *logdir.Partition
+		p, _, err = dir.Adopt(log.ID, logdir.Options{})
+		if err == nil {
+			err = p.SetStanding(seglog.Intact) // as a replica does when it has caught up
+		}
+		if err != nil {
 			break
 		}
 	}
@@ -83,9 +96,7 @@ func (c *dirCopy) checkStopped() error {
 		switch e := &st.Evidence; {
 		case logs[i].Err != nil:
 			err = logs[i].Err
-		case e.Recorded == seglog.Damaged:
-			continue // recovery scans such a log again
-		case !e.Clean || e.Cut || e.Hole || e.End < e.SyncedThrough:
+		case !e.Clean && e.Recorded != seglog.Damaged, e.Cut, e.Hole, e.End < e.SyncedThrough: // recovery must scan a damaged log again
 			err = fmt.Errorf("a clean restart repairs the log: %+v", *e)
 		case st.LogStart != starts[name] || st.End != ends[name] || st.HighWatermark != max(watermarks[name], st.LogStart):
 			err = fmt.Errorf("a clean restart finds offsets %d to %d and the high watermark %d, but the checkpoints have %d, %d and %d",
@@ -93,7 +104,7 @@ func (c *dirCopy) checkStopped() error {
 		case known && !sameLog(&before, st):
 			err = fmt.Errorf("a clean restart changes the log from %+v to %+v", before, *st)
 		default:
-			err = CheckSegments(files, path.Join(c.path, name), st.LogStart, st.End, c.indexes)
+			err = CheckSegments(files, path.Join(c.path, name), st.LogStart, st.End, c.indexedFrom)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)

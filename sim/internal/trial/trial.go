@@ -9,6 +9,7 @@ package trial
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"path"
@@ -19,6 +20,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -48,12 +50,10 @@ type Config struct {
 	LogDir func(disk *memfs.FS, path string) logdir.Config
 	// Lossy is a random source with which a crash loses all unsynced data.
 	Lossy rand.Source
-	// Sound reports whether all disks have stored what they were given.
-	Sound func() bool
+	// Sound reports whether a node's disk has stored what it was given.
+	Sound func(*world.Node) bool
 	// Report receives each violation.
 	Report func(anomaly, text string)
-	// Full is true if a disk may become full, so that index entries may be missing.
-	Full bool
 }
 
 // Trials runs the trials of a run. The methods of a nil Trials do nothing.
@@ -139,12 +139,6 @@ func (t *Trials) Run(stop <-chan struct{}) {
 	}
 }
 
-// applies reports whether a node's disk can be tested. A replica that moves between log directories
-// has no single copy that must be complete.
-func (t *Trials) applies(n *world.Node) bool {
-	return n.Broker() && len(n.LogDirs()) == 1 && t.cfg.Sound()
-}
-
 // try executes one trial. Half of the crashes lose all unsynced data, and the others a random part.
 func (t *Trials) try(m moment) {
 	n, crash := t.cfg.World.Node(m.node), t.cfg.Lossy
@@ -155,32 +149,61 @@ func (t *Trials) try(m moment) {
 	if len(claims) == 0 {
 		return
 	}
-	c := t.copyOf(n, crash)
-	if !t.applies(n) {
+	copies := t.copiesOf(n, crash)
+	if !t.cfg.Sound(n) {
 		return
 	}
 	t.cfg.World.Trace("truth", fmt.Sprintf("trial recovery of %s: %s", n.Host, m.kind))
-	logs, err := c.recoverAndStop()
+	logs, err := t.recoverAll(n, copies)
 	if err == nil {
 		t.cfg.Ledger.CheckRecovered(claims, logs)
-		err = c.checkStopped()
+	}
+	for i := 0; err == nil && i < len(copies); i++ {
+		err = copies[i].checkStopped()
 	}
 	if err != nil {
 		t.cfg.Report("recovery", fmt.Sprintf("a copy of %s after a power loss now: %v", n.Host, err))
 	}
 }
 
-// Finish checks the disks of the nodes that have stopped cleanly at the end of a run. It compares the
-// index files too if no node has lost power. They need not be durable.
-func (t *Trials) Finish(powered bool) {
+// recoverAll returns one log for each replica. The target of a move counts only if the source is gone, and
+// a stray copy only if the replica's own log directory has no log.
+func (t *Trials) recoverAll(n *world.Node, copies []*dirCopy) (map[probe.Partition]truth.Recovered, error) {
+	logs, settled := map[probe.Partition]truth.Recovered{}, map[probe.Partition]truth.Recovered{}
+	for _, c := range copies {
+		found, err := c.recoverAndStop()
+		if err != nil {
+			return nil, err
+		}
+		for _, log := range found {
+			_, home := t.cfg.Ledger.Replica(n.ID, log.id)
+			_, other := settled[log.id]
+			switch {
+			case log.arriving:
+				logs[log.id] = log.Recovered
+			case !other || c.path == home:
+				settled[log.id] = log.Recovered
+			}
+		}
+	}
+	maps.Copy(logs, settled)
+	return logs, nil
+}
+
+// Finish checks the log directories that have stopped cleanly at the end of a run. It also compares the
+// index files of the nodes for which keptIndexes holds.
+func (t *Trials) Finish(keptIndexes func(*world.Node) bool) {
 	if t == nil {
 		return
 	}
 	for _, n := range t.cfg.World.Nodes() {
-		if c := t.copyOf(n, t.cfg.Lossy); t.applies(n) && stoppedCleanly(n) {
+		for _, c := range t.copiesOf(n, t.cfg.Lossy) {
+			if !t.cfg.Sound(n) || !stoppedCleanly(n, c.path) {
+				continue
+			}
 			err := c.checkStopped()
-			if err == nil && powered && !t.cfg.Full {
-				c.disk, c.indexes = n.Disk.Peek().Clone(), true
+			if err == nil && keptIndexes(n) {
+				c.disk, c.indexedFrom = n.Disk.Peek().Clone(), 0
 				err = c.checkStopped()
 			}
 			if err != nil {
@@ -190,8 +213,12 @@ func (t *Trials) Finish(powered bool) {
 	}
 }
 
-func (t *Trials) copyOf(n *world.Node, crash rand.Source) *dirCopy {
+// copiesOf returns the log directories of a node after a power loss.
+func (t *Trials) copiesOf(n *world.Node, crash rand.Source) (copies []*dirCopy) {
 	disk := n.Disk.Peek().CrashClone(rand.New(crash))
 	disk.SetCapacity(math.MaxInt64)
-	return &dirCopy{cfg: &t.cfg, disk: disk, path: n.LogDirs()[0]}
+	for _, dir := range n.LogDirs() {
+		copies = append(copies, &dirCopy{cfg: &t.cfg, disk: disk, path: dir, indexedFrom: math.MaxInt64})
+	}
+	return copies
 }

@@ -154,10 +154,3 @@ func (r *replica) checkRecoveredState(log *Recovered, tip *batch) {
 		p.compareProducers(fmt.Sprintf("n%d after a power loss now", r.Node), tip, new(derivation).at(tip), log.Producers, cachedBatches)
 	}
 }
-
-// Intact reports whether no fault has silently changed any data.
-func (l *Ledger) Intact() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.corrupt) == 0 && len(l.rots) == 0
-}

@@ -9,7 +9,6 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/internal/protocol/zones"
-	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/extremes"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -168,10 +167,7 @@ func (c *combination) addDirMoves() {
 	m := storage.NewDirMover(c.Draw, c.Nodes)
 	m.PauseMax = 2 * time.Second
 	c.AddScript("dirs", m.Run)
-	c.AddCheck(func() []history.Leftover {
-		m.FailingDisk = c.FailingDisk // it is drawn after the features
-		return m.Violations()
-	})
+	c.AddCheck(m.Violations)
 	c.CountIf("dir-moves", func(harness.Effects) bool { return m.Started.Load() > 0 })
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -87,10 +86,8 @@ type dirMover struct {
 	Started  atomic.Int64 // moves that have reached their rename
 	asked    int64
 	PauseMax time.Duration // between two moves
-	// FailingDisk is Plan.FailingDisk. That node keeps the old copies of replicas that it has created again (ADR 0018).
-	FailingDisk *int32
-	// unassigned is surveyor.unassigned. A node keeps both copies of an interrupted move if it has lost the replica while it was down.
-	unassigned *sync.Map
+	// mayKeepCopy is Stage.MayKeepCopy.
+	mayKeepCopy func(harness.ReplicaKey) bool
 }
 
 // NewDirMover gives the nodes three log directories, and sometimes a throttle.
@@ -105,7 +102,7 @@ func NewDirMover(d *harness.Draw, nodes []world.NodeConfig) *dirMover {
 
 // Run moves one replica after another. A request may replace or cancel an earlier move.
 func (m *dirMover) Run(s *harness.Stage) {
-	m.nodes, m.unassigned = s.World.Nodes(), s.Unassigned
+	m.nodes, m.mayKeepCopy = s.World.Nodes(), s.MayKeepCopy
 	operator := workload.NewOperator(s.Env("dirs"), harness.OperatorWait)
 	defer operator.Close()
 	for s.Next(s.Between(0, m.PauseMax)) {
@@ -205,13 +202,10 @@ func (m *dirMover) restart(s *harness.Stage, n *world.Node, dir string) {
 func (m *dirMover) Violations() []history.Leftover {
 	unfinished, twice, idle := m.unfinished(), int64(0), int64(0)
 	for _, n := range m.nodes {
-		if m.FailingDisk != nil && *m.FailingDisk == n.ID {
-			continue
-		}
 		seen := map[harness.PartitionKey]bool{}
 		for _, dir := range n.LogDirs() {
 			for _, f := range harness.PartitionsIn(n, dir) {
-				if _, stray := m.unassigned.Load(harness.ReplicaKey{Node: n.ID, PartitionKey: f}); seen[f] && !stray {
+				if seen[f] && !m.mayKeepCopy(harness.ReplicaKey{Node: n.ID, PartitionKey: f}) {
 					twice++
 				}
 				seen[f] = true
@@ -221,9 +215,6 @@ func (m *dirMover) Violations() []history.Leftover {
 	const enough = 20 // accepted requests, of which a third name the replica's own directory
 	if m.asked >= enough && m.Started.Load() == 0 {
 		idle = m.asked
-	}
-	if m.unplug { // a replica that waits for the operator keeps its markers
-		unfinished, twice = 0, 0
 	}
 	return []history.Leftover{
 		{What: "markers and copies of moves between log directories", Count: unfinished},
