@@ -36,7 +36,7 @@ type Log struct {
 	Node     int32
 	Settings Settings
 	Offsets
-	Leading, InSync, Mirrored bool
+	Leading, InSync bool
 	// Loading is set for a leader whose coordinator has not served in this leader epoch.
 	Loading bool
 	// Moved is set during a reassignment whose replicas are all in sync.
@@ -123,7 +123,7 @@ type limits struct{ ms, bytes float64 }
 // retention returns the limits of the whole log.
 func (l *Log) retention() limits {
 	set := l.Settings
-	if !set.Policy("delete") || l.Mirrored || set.enabled("moldau.retention.paused") {
+	if !set.Policy("delete") || set.enabled("moldau.retention.paused") {
 		return limits{never(), never()}
 	}
 	return limits{set.Number("retention.ms"), set.Number("retention.bytes")}

@@ -111,10 +111,8 @@ func (r *run) recordLogs() error {
 	for _, t := range r.recorder.Topics() {
 		for number := range t.Partitions() {
 			log := r.ledger.Log(probe.Partition{Topic: t.Spec.Name, TopicID: t.ID, Index: number})
-			if log != nil {
-				log.Uploads = r.tiers.uploadsOf(t.ID, number)
-				r.recorder.Event(history.Event{Kind: history.EventLog, Node: history.Unknown, Topic: t.Text(), Partition: number, Log: log})
-			}
+			log.Uploads = r.tiers.uploadsOf(t.ID, number)
+			r.recorder.Event(history.Event{Kind: history.EventLog, Node: history.Unknown, Topic: t.Text(), Partition: number, Log: log})
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
@@ -21,7 +22,7 @@ func (r *replica) wrongAdmin(h *handled, req kmsg.Request, resp kmsg.Response) s
 		return r.wrongOffsetDelete(h, req.(*kmsg.OffsetDeleteRequest), resp)
 	case *kmsg.DeleteGroupsResponse:
 		// A deletion continues after its response has timed out.
-		if !slices.ContainsFunc(resp.Groups, func(g kmsg.DeleteGroupsResponseGroup) bool { return g.ErrorCode == errCoordinatorNotAvailable }) {
+		if !slices.ContainsFunc(resp.Groups, func(g kmsg.DeleteGroupsResponseGroup) bool { return g.ErrorCode == kerr.CoordinatorNotAvailable.Code }) {
 			r.tenure.finish(req)
 		}
 		return r.wrongDelete(h, resp)
@@ -63,7 +64,7 @@ func (r *replica) wrongFetch(h *handled, req *kmsg.OffsetFetchRequest, resp *kms
 	for key := range h.Offsets { //det:ok entries are independent
 		pending := key.Producer != noProducer
 		if key.Producer = noProducer; pending && req.RequireStable && want[key] != "" {
-			want[key] = fmt.Sprint(errUnstableOffsetCommit, -1, "")
+			want[key] = fmt.Sprint(kerr.UnstableOffsetCommit.Code, -1, "")
 		}
 	}
 	return first(differences(got, want))
@@ -108,7 +109,7 @@ func (r *replica) wrongOffsetDelete(h *handled, req *kmsg.OffsetDeleteRequest, r
 	g := h.Groups[req.Group]
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			decided := (g.Type == classicGroup || g.Type == consumerGroup) && (p.ErrorCode == 0 || p.ErrorCode == errGroupSubscribedToTopic)
+			decided := (g.Type == classicGroup || g.Type == consumerGroup) && (p.ErrorCode == 0 || p.ErrorCode == kerr.GroupSubscribedToTopic.Code)
 			if decided && subscribes(g, t.Topic) == (p.ErrorCode == 0) {
 				return fmt.Sprintf("topic %s gets error %d, but the group is %+v", t.Topic, p.ErrorCode, g)
 			}

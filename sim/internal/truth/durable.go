@@ -37,9 +37,8 @@ type written struct {
 func (l *Ledger) Synced(node int32, writes [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, p := range l.partitions {
-		r := p.replicaOn(node)
-		for i := 0; r != nil && i < len(r.unsynced); i++ {
+	for _, r := range l.replicasOn(node) {
+		for i := range r.unsynced {
 			w := &r.unsynced[i]
 			w.synced = w.synced || slices.ContainsFunc(writes, func(data []byte) bool { return bytes.Contains(data, w.mark[:]) })
 		}
@@ -52,6 +51,16 @@ func (p *partition) replicaOn(node int32) *replica {
 		return p.replicas[i]
 	}
 	return nil
+}
+
+// replicasOn returns the latest replicas on a node.
+func (l *Ledger) replicasOn(node int32) (list []*replica) {
+	for _, p := range l.partitions {
+		if r := p.replicaOn(node); r != nil {
+			list = append(list, r)
+		}
+	}
+	return list
 }
 
 // checkDurable checks the durable end after a step. An append that no sync has covered is only
@@ -90,10 +99,8 @@ type Claim struct {
 func (l *Ledger) Claims(node int32) (claims []Claim) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, p := range l.partitions {
-		if r := p.replicaOn(node); r != nil {
-			claims = append(claims, Claim{r, prefix{r.tip, r.state.Durable}, r.cuts, r.stable()})
-		}
+	for _, r := range l.replicasOn(node) {
+		claims = append(claims, Claim{r, prefix{r.tip, r.state.Durable}, r.cuts, r.stable()})
 	}
 	return claims
 }

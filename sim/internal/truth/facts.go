@@ -26,7 +26,7 @@ func (l *Ledger) Replica(node int32, id probe.Partition) (log due.Log, dir strin
 			coordinates := id.Topic == offsetsTopic || id.Topic == transactionsTopic || id.Topic == shareStateTopic
 			return due.Log{
 				Offsets: due.Offsets{Start: s.Start, LastStable: s.LastStable, HighWatermark: s.HighWatermark, End: s.Next},
-				Leading: s.Leading, Mirrored: s.Mirrored, CleanedTo: r.cleanedTo, Producers: r.idleProducers(),
+				Leading: s.Leading, CleanedTo: r.cleanedTo, Producers: r.idleProducers(),
 				Loading: s.Leading && coordinates && r.servedBelow.Load() <= s.LeaderEpoch,
 			}, s.Dir
 		}

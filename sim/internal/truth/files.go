@@ -35,14 +35,7 @@ type files struct {
 // CheckFiles compares the files of a node's open replicas with the history.
 func (l *Ledger) CheckFiles(node int32, disk vfs.FS) {
 	l.mu.Lock()
-	var list []*replica
-	for _, p := range l.partitions {
-		for _, r := range p.replicas {
-			if r.Node == node && r.tip != nil {
-				list = append(list, r)
-			}
-		}
-	}
+	list := l.replicasOn(node)
 	l.mu.Unlock()
 	for _, r := range list {
 		r.checkFiles(disk)
@@ -59,7 +52,7 @@ func (r *replica) stable() bool {
 func (r *replica) withFiles(disk vfs.FS, check func(f *files, end int64)) {
 	p, l := r.p, r.p.ledger
 	l.mu.Lock()
-	before, cuts, stable, logs := r.state, r.cuts, r.stable(), p.keyed || p.transactional
+	before, cuts, stable, logs := r.state, r.cuts, r.stable() && r.tip != nil, p.keyed || p.transactional
 	l.mu.Unlock()
 	if !stable {
 		return

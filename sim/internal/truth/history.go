@@ -10,7 +10,7 @@ import (
 
 // This file gives the checkers of the history the facts that clients cannot see.
 
-// Log returns the batches and the leaders of a partition, or nil if another cluster appended some of its batches.
+// Log returns the batches and the leaders of a partition.
 func (l *Ledger) Log(id probe.Partition) *history.Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -34,9 +34,9 @@ func (l *Ledger) Lost(node int32, name string) {
 func (l *Ledger) LostPower(node int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, p := range l.partitions {
-		if r := p.replicaOn(node); r != nil && !r.state.Synced {
-			p.expose(node)
+	for _, r := range l.replicasOn(node) {
+		if !r.state.Synced {
+			r.p.expose(node)
 		}
 	}
 }

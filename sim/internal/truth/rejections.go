@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
@@ -11,8 +12,6 @@ import (
 
 // This file compares the errors of a coordinator with its log. Clients retry these errors, and cannot see
 // whether they were true.
-
-const errConcurrentTransactions = 51
 
 // wrongRejection describes an error that the log contradicts, or returns "". before is the tip of the log when
 // the request arrived.
@@ -42,7 +41,7 @@ func (r *replica) wrongRejection(before *batch, req kmsg.Request, resp kmsg.Resp
 // Concurrent returns the transactional IDs for which a coordinator's response has CONCURRENT_TRANSACTIONS.
 func Concurrent(req kmsg.Request, resp kmsg.Response) (ids []string) {
 	note := func(id string, code int16) {
-		if code == errConcurrentTransactions && !slices.Contains(ids, id) {
+		if code == kerr.ConcurrentTransactions.Code && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
@@ -86,7 +85,7 @@ func unstable(req kmsg.Request, resp kmsg.Response) (keys []probe.OffsetKey) {
 		return nil
 	}
 	note := func(group, topic string, partition int32, code int16) {
-		if code == errUnstableOffsetCommit {
+		if code == kerr.UnstableOffsetCommit.Code {
 			keys = append(keys, probe.OffsetKey{Group: group, Topic: topic, Partition: partition})
 		}
 	}
@@ -128,13 +127,13 @@ func notFound(resp kmsg.Response) (ids []string) {
 	switch resp := resp.(type) {
 	case *kmsg.DescribeGroupsResponse:
 		for _, g := range resp.Groups {
-			if g.ErrorCode == errGroupIDNotFound {
+			if g.ErrorCode == kerr.GroupIDNotFound.Code {
 				ids = append(ids, g.Group)
 			}
 		}
 	case *kmsg.DeleteGroupsResponse:
 		for _, g := range resp.Groups {
-			if g.ErrorCode == errGroupIDNotFound {
+			if g.ErrorCode == kerr.GroupIDNotFound.Code {
 				ids = append(ids, g.Group)
 			}
 		}

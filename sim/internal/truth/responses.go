@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
@@ -11,19 +12,6 @@ import (
 
 // This file compares a coordinator's responses to members with its state at the time of the request.
 // Serving compares that state with the log.
-
-// Kafka's error codes.
-const (
-	errCoordinatorNotAvailable = 15
-	errIllegalGeneration       = 22
-	errUnknownMemberID         = 25
-	errGroupIDNotFound         = 69
-	errFencedInstanceID        = 82
-	errGroupSubscribedToTopic  = 86
-	errUnstableOffsetCommit    = 88
-	errFencedMemberEpoch       = 110
-	errStaleMemberEpoch        = 113
-)
 
 // epochLeaveStatic is the epoch of a static member that has left and intends to return.
 const epochLeaveStatic = -2
@@ -153,7 +141,9 @@ func (h *handled) epochOf(who named) int32 {
 
 // fences reports whether an error code means that the sender is not a current member.
 func fences(code int16) bool {
-	return slices.Contains([]int16{errIllegalGeneration, errUnknownMemberID, errGroupIDNotFound, errFencedInstanceID, errFencedMemberEpoch, errStaleMemberEpoch}, code)
+	return slices.Contains([]error{
+		kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.GroupIDNotFound, kerr.FencedInstanceID, kerr.FencedMemberEpoch, kerr.StaleMemberEpoch,
+	}, kerr.ErrorForCode(code))
 }
 
 // wrongBeat describes what is wrong with the response to a heartbeat, or returns "".

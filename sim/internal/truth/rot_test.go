@@ -95,6 +95,12 @@ func TestRotExcusesOnlyItsEffects(t *testing.T) {
 			leader.rot(badEpoch)
 			rejectTwice(follower)
 		}},
+		{"a follower rejects a repaired leader", "fetch-rejected", func(_ *testing.T, leader, follower *node) {
+			leader.rot(badEpoch)
+			leader.ledger().Repaired("t-0")
+			follower.enter(1, false)
+			rejectTwice(follower)
+		}},
 		{"a follower rejects an intact leader", "fetch-rejected", func(_ *testing.T, _, follower *node) {
 			follower.rot(badEpoch)
 			rejectTwice(follower)

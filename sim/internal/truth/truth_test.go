@@ -1,6 +1,8 @@
 package truth
 
 import (
+	"encoding/binary"
+	"hash/crc32"
 	"slices"
 	"testing"
 
@@ -15,6 +17,7 @@ type node struct {
 	state     probe.State
 	producers []probe.Producer
 	epochs    []probe.Epoch
+	segment   []byte
 }
 
 func (n *node) Producers() []probe.Producer { return n.producers }
@@ -28,13 +31,42 @@ func (n *node) step(ops ...probe.Op) { n.observer.Step(n.state, ops, nil) }
 func (n *node) append(t *testing.T, epoch int32) {
 	t.Helper()
 	at := n.state.Next
-	raw, err := new(records.Writer).Write(&records.Batch{BaseOffset: at, LeaderEpoch: epoch, ProducerID: 7, BaseSequence: int32(at), Records: make([]records.Record, 1)})
+	n.producers[0].Batches = append(n.producers[0].Batches, probe.Batch{First: at, Last: at, LastSequence: int32(at)})
+	n.write(t, records.Batch{LeaderEpoch: epoch, ProducerID: 7, BaseSequence: int32(at), Records: make([]records.Record, 1)})
+}
+
+// write appends a batch of one record.
+func (n *node) write(t *testing.T, b records.Batch) {
+	t.Helper()
+	b.BaseOffset = n.state.Next
+	raw, err := new(records.Writer).Write(&b)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.producers[0].Batches = append(n.producers[0].Batches, probe.Batch{First: at, Last: at, LastSequence: int32(at)})
-	n.state.Next, n.state.Written, n.state.LastEpoch = at+1, at+1, epoch
+	if b.Control { // a Writer ignores the field
+		const attributesAt, controlBit = checksumAt + 4, 0x20
+		raw[attributesAt+1] |= controlBit
+		binary.BigEndian.PutUint32(raw[checksumAt:], crc32.Checksum(raw[attributesAt:], crc32.MakeTable(crc32.Castagnoli)))
+	}
+	n.segment = append(n.segment, raw...)
+	n.state.Next, n.state.Written, n.state.LastEpoch = b.BaseOffset+1, b.BaseOffset+1, b.LeaderEpoch
 	n.step(probe.Op{Kind: probe.Append, Batches: raw})
+}
+
+// abort appends a transaction of producer 8 and its abort marker.
+func (n *node) abort(t *testing.T) {
+	t.Helper()
+	n.ledger().ForcedAbort(8, 0)
+	n.write(t, records.Batch{ProducerID: 8, Transactional: true, Records: make([]records.Record, 1)})
+	n.write(t, records.Batch{ProducerID: 8, Transactional: true, Control: true, Records: []records.Record{{Key: make([]byte, 4), Value: make([]byte, 6)}}})
+	n.sync()
+}
+
+// checkEmptyIndex checks the node's log with an empty transaction index.
+func (n *node) checkEmptyIndex() {
+	r := n.observer.(*observer)
+	log, _ := r.readLog([][]byte{n.segment}, n.state.Next)
+	r.checkAborts(nil, log)
 }
 
 func (n *node) sync() {
@@ -149,6 +181,30 @@ func TestAnomalies(t *testing.T) {
 		{"producer-state", func(_ *testing.T, leader, _ *node) {
 			leader.producers = nil
 			leader.enter(1, false)
+		}},
+		{"producer-state", func(t *testing.T, leader, _ *node) {
+			leader.state.Compacted = true // but no cleaner has run
+			leader.append(t, 0)
+			leader.producers[0].Batches = leader.producers[0].Batches[1:]
+			leader.enter(1, false)
+		}},
+		{"last-stable", func(t *testing.T, leader, _ *node) {
+			leader.abort(t)
+			leader.state.ISR, leader.state.HighWatermark, leader.state.LastStable = []int32{1}, 2, 1
+			leader.step()
+			leader.producers = append(leader.producers, probe.Producer{ID: 8, OpenSince: -1, Batches: []probe.Batch{{First: 1, Last: 1}}})
+			leader.state.LastStable = 2
+			leader.reopen(0)
+		}},
+		{"abort-index", func(t *testing.T, leader, _ *node) {
+			leader.ledger().IndexRejected(1, "t-0")
+			leader.abort(t)
+			leader.checkEmptyIndex()
+		}},
+		{"", func(t *testing.T, leader, _ *node) {
+			leader.abort(t)
+			leader.ledger().IndexRejected(1, "t-0")
+			leader.checkEmptyIndex()
 		}},
 		{"open-transaction", func(_ *testing.T, leader, _ *node) {
 			leader.producers[0].OpenSince = 0
