@@ -181,7 +181,7 @@ func (f *failure) grant() *exchange {
 }
 
 // epochEnded holds if a request, a timeout or an expiry may have ended the epoch of a transactional producer.
-// The checker transactions verifies the age of a transaction that has timed out.
+// The coordinator's audit verifies the age of a transaction that has timed out.
 func epochEnded(f *failure) bool {
 	grant, own := f.grant(), f.producer()
 	if grant == nil {
