@@ -212,7 +212,11 @@ func (a *anomalies) maySkip(s observation, before, op *history.Op) bool {
 
 // inOtherLog reports whether an election has put a record and the node of a read on different branches of the log.
 func (a *anomalies) inOtherLog(s observation, op *history.Op) bool {
-	if a.staleLeader(a.p, op.Node, op.Return) && len(a.p.tree.covering(s.offset, s.op.Return)) > 1 {
+	atRead, atObservation := len(a.p.tree.covering(s.offset, op.Return)), len(a.p.tree.covering(s.offset, s.op.Return))
+	switch {
+	case atRead > 0 && atObservation > atRead:
+		return true // the offset was reused after the read
+	case atObservation > 1 && a.staleLeader(a.p, op.Node, op.Return):
 		return true // the node may not have truncated its log yet
 	}
 	return a.p.removed(a.appends[s.value], s, op.Return)

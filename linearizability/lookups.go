@@ -35,9 +35,7 @@ func newLookups(r *run, p *partition) *lookups {
 	sortOps(l.ops)
 	if r.excused(p, p.committed(), 0, r.h.End) {
 		r.note("%s: a fault may have lost records, so only the later lookups are checked", p)
-		l.ops = slices.DeleteFunc(l.ops, func(op *history.Op) bool {
-			return r.excused(p, p.committed(), op.Invoke, r.h.End) || r.staleLeader(p, op.Node, op.Invoke)
-		})
+		l.ops = slices.DeleteFunc(l.ops, l.onLostBranch)
 	}
 	for _, op := range p.all() {
 		l.start = max(l.start, logStart(op))
@@ -64,6 +62,16 @@ func newLookups(r *run, p *partition) *lookups {
 		l.greatest = append(l.greatest, greatest)
 	}
 	return l
+}
+
+// onLostBranch reports whether an operation may have seen a log whose end a fault has removed. A replaced
+// leader serves its old log even before its successor has started.
+func (l *lookups) onLostBranch(op *history.Op) bool {
+	if l.excused(l.p, l.p.committed(), op.Invoke, l.h.End) || l.staleLeader(l.p, op.Node, op.Invoke) {
+		return true
+	}
+	t := l.p.tree
+	return t != nil && slices.ContainsFunc(t.covering(shown(op)-1, op.Return), func(b *batch) bool { return t.removed(b, never) && !t.removed(b, op.Invoke) })
 }
 
 // permanent reports whether no replica can have compacted a record away.

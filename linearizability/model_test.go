@@ -167,7 +167,7 @@ func (c *modelClient) produce() {
 			c.sequence++
 		}
 	}
-	p := &history.Produce{Acks: -1, ProducerID: c.id, BaseSequence: records[0].Sequence, BaseOffset: -1, LogStart: -1, Bytes: 100, Records: slices.Clone(records)}
+	p := &history.Produce{Acks: -1, ProducerID: c.id, BaseSequence: records[0].Sequence, BaseOffset: -1, LogStart: -1, Records: slices.Clone(records)}
 	op.Produce = p
 	do := func() {
 		base, there := c.at[records[0].Value]

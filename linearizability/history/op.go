@@ -99,7 +99,7 @@ type Produce struct {
 	BaseSequence  int32   `json:"baseSequence"`
 	Txn           string  `json:"txn,omitzero"`     // identifies one transaction of one transactional ID
 	Repeats       bool    `json:"repeats,omitzero"` // the client may have resent it without idempotence
-	Bytes         int64   `json:"bytes"`            // size of the batch as sent, 0 if unknown
+	Bytes         int64   `json:"bytes,omitzero"`   // unused; Log has the sizes as stored
 	BaseOffset    int64   `json:"baseOffset"`       // from the response, or Unknown
 	LogStart      int64   `json:"logStart"`         // from the response, or Unknown
 	Records       Records `json:"records"`

@@ -197,10 +197,9 @@ func (p *producer) reap() {
 // takeID requests a producer ID.
 func (p *producer) takeID() {
 	id, epoch, ok := takeProducerID(p.client, p.spent, p.epoch)
-	if !ok {
-		return
+	if ok {
+		p.id, p.epoch = id, epoch
 	}
-	p.id, p.epoch = id, epoch
 }
 
 // age lets the seed start a new producer ID near its last epoch and near the wrap of its sequences.
@@ -319,7 +318,7 @@ func (p *producer) request(node int32, batches []*outBatch) {
 			Request: travel, Client: p.env.Name, Node: link.Node, Kind: history.KindProduce, Topic: b.lane.topic.Text(), Partition: b.lane.number,
 			Produce: &history.Produce{
 				Acks: p.Acks, ProducerID: b.id, ProducerEpoch: b.epoch, BaseSequence: b.base, Repeats: p.Repeats && !p.Idempotent,
-				Bytes: int64(len(b.raw)), BaseOffset: history.Unknown, LogStart: history.Unknown, Records: b.records,
+				BaseOffset: history.Unknown, LogStart: history.Unknown, Records: b.records,
 			},
 		}
 		p.env.Recorder.Begin(op)
@@ -463,13 +462,10 @@ func (p *producer) rejected(b *outBatch, e kafka.ErrorCode, node int32) {
 	if e == kafka.ErrRecordListTooLarge && p.env.IsCalm() { // otherwise no batch may ever fit into a tiny segment
 		p.ValueBytes = min(p.ValueBytes, max(p.ValueBytes/2, 16))
 	}
-	p.drop(b)
-	if p.Idempotent {
-		p.renew()
-	}
+	p.expire(b)
 }
 
-// expire abandons a batch whose outcome is unknown.
+// expire abandons a batch that was rejected, or whose outcome is unknown.
 func (p *producer) expire(b *outBatch) {
 	if b.over {
 		return

@@ -440,7 +440,7 @@ func (x *transactor) produceOp(b *txnBatch, node int32) *history.Op {
 		Client: x.env.Name, Node: node, Kind: history.KindProduce, Topic: b.lane.topic.Text(), Partition: b.lane.number,
 		Produce: &history.Produce{
 			Acks: -1, ProducerID: x.by, ProducerEpoch: x.epoch, BaseSequence: b.base, Txn: x.txn,
-			Bytes: int64(len(b.raw)), BaseOffset: history.Unknown, LogStart: history.Unknown, Records: b.records,
+			BaseOffset: history.Unknown, LogStart: history.Unknown, Records: b.records,
 		},
 	}
 }

@@ -72,21 +72,14 @@ func (c *Client) learnLogs(l *Link) {
 	c.Succeeded()
 	if resp := call.Resp.(*kmsg.MetadataResponse); len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == 0 {
 		c.GroupLogs = int32(len(resp.Topics[0].Partitions))
-		c.Env.Recorder.noteGroupLogs(c.GroupLogs)
+		c.Env.Recorder.groupLogs.Store(c.GroupLogs)
 	}
-}
-
-func (r *Recorder) noteGroupLogs(partitions int32) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.groupLogs = max(r.groupLogs, partitions)
 }
 
 // GroupsIn returns the sorted names of the known groups that a partition of __consumer_offsets may store.
 func (r *Recorder) GroupsIn(partition int32) []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(r.groups), func(name string) bool { return r.groupLogs > 0 && logOf(name, r.groupLogs) != partition })
+	logs := r.groupLogs.Load()
+	return slices.DeleteFunc(r.Groups(), func(name string) bool { return logs > 0 && logOf(name, logs) != partition })
 }
 
 // EpochOf returns the epoch in which a node coordinates a group, or Unknown.

@@ -125,11 +125,7 @@ func (c *Client) RecordUntil(l *Link, req kmsg.Request, op *history.Op, limit ti
 // Mismatch ends an operation whose response does not match the request.
 func (c *Client) Mismatch(op *history.Op, call *Call) {
 	c.Env.Recorder.Fail(c.Env.Name, "the response to "+kmsg.NameForKey(call.Req.Key())+" does not match the request")
-	outcome := history.OutcomeMaybe
-	if history.Classify(op.Kind, int16(kafka.ErrUnknownServerError)) == history.OutcomeFailed {
-		outcome = history.OutcomeFailed
-	}
-	c.Env.Recorder.End(op, outcome, 0, call.At)
+	c.Env.Recorder.End(op, history.Classify(op.Kind, int16(kafka.ErrUnknownServerError)), 0, call.At)
 }
 
 func SettingOp(c *Client, l *Link, topic *Topic, name string, kind history.Kind) *history.Op {

@@ -4,13 +4,15 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
-	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
@@ -35,7 +37,8 @@ type Recorder struct {
 	base  simcore.Timebase
 	begin time.Time
 
-	requests atomic.Int64 // Counts.Requests
+	requests  atomic.Int64 // Counts.Requests
+	groupLogs atomic.Int32 // the number of partitions of __consumer_offsets, or 0 until a client learns it
 
 	mu                sync.Mutex
 	buffer            *bufio.Writer
@@ -50,7 +53,6 @@ type Recorder struct {
 	progress          map[string]*history.Progress
 	members           history.Members
 	groups            []string            // sorted
-	groupLogs         int32               // the number of partitions of __consumer_offsets, or 0 until a client learns it
 	altered           map[string][]string // settings by topic id, sorted
 	counts            Counts
 	damaged           map[history.TopicPartition]int64 // when the corruption was repaired, or math.MaxInt64
@@ -112,19 +114,8 @@ func (r *Recorder) Trace(lane, what string) {
 
 // appendText appends s as a JSON string.
 func appendText(b []byte, s string) []byte {
-	b = append(b, '"')
-	for _, c := range s {
-		switch {
-		case c == '"' || c == '\\':
-			b = append(b, '\\', byte(c))
-		case c < ' ':
-			b = append(b, `\u00`...)
-			b = append(b, "0123456789abcdef"[c>>4], "0123456789abcdef"[c&15])
-		default:
-			b = utf8.AppendRune(b, c)
-		}
-	}
-	return append(b, '"')
+	b, _ = jsontext.AppendQuote(b, s) // an error only reports that invalid UTF-8 was replaced
+	return b
 }
 
 // keep retains the first error. The caller holds the lock.
@@ -406,12 +397,7 @@ func (r *Recorder) Close() error {
 		return r.err
 	}
 	r.closed = true
-	ids := make([]int64, 0, len(r.open))
-	for id := range r.open { //det:ok sorted below
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	for _, id := range ids {
+	for _, id := range slices.Sorted(maps.Keys(r.open)) {
 		r.keep(r.writer.Op(r.open[id]))
 	}
 	clear(r.open)

@@ -73,13 +73,8 @@ func (s *Scanner) Scan(node int32, topic *Topic, number int32, raw []byte, final
 }
 
 func (s *Scanner) record(node int32, topic *Topic, number int32, records []history.Record, final bool) {
-	op := &history.Op{
-		Client: scanName, Node: node, Kind: history.KindScan, Topic: topic.Text(), Partition: number,
-		Read: &history.Read{
-			Position: history.Unknown, LeaderEpoch: history.Unknown, HighWatermark: history.Unknown, LastStable: history.Unknown,
-			LogStart: history.Unknown, Final: final, Records: records,
-		},
-	}
+	op := &history.Op{Client: scanName, Node: node, Kind: history.KindScan, Topic: topic.Text(), Partition: number, Read: ReadOf(history.Unknown, records)}
+	op.Read.Final = final
 	s.recorder.Begin(op)
 	s.recorder.End(op, history.OutcomeOK, 0, s.recorder.Now())
 }
