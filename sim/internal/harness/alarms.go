@@ -42,14 +42,6 @@ type diskRecord struct {
 	lostPower bool
 }
 
-func (d diskRecord) after(mark string, at int64) diskRecord {
-	if mark == "full" {
-		d.fullUntil = at + int64(fullAlarmsFor)
-	}
-	d.unsound = d.unsound || !slices.Contains(harmlessMarks[:], mark)
-	return d
-}
-
 func (r *run) onDiskMark(n *world.Node, mark, file string) {
 	r.losses.markDisk(n.ID, mark, r.recorder.Now())
 	r.noteFullDisk(n, mark, file)
@@ -58,7 +50,12 @@ func (r *run) onDiskMark(n *world.Node, mark, file string) {
 func (l *losses) markDisk(node int32, mark string, at int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.disks[node] = l.disks[node].after(mark, at)
+	d := l.disks[node]
+	if mark == "full" {
+		d.fullUntil = at + int64(fullAlarmsFor)
+	}
+	d.unsound = d.unsound || !slices.Contains(harmlessMarks[:], mark)
+	l.disks[node] = d
 }
 
 // diskOf returns what has happened to a node's disk. An offline log directory counts as unsound.

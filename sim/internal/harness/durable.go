@@ -2,9 +2,6 @@ package harness
 
 import (
 	"fmt"
-	"maps"
-	"math"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -14,7 +11,9 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock/simclock"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -55,19 +54,20 @@ type inSync struct {
 	epoch  int32 // of the leader
 }
 
-// durableEnds records the log end offsets that a power loss would leave on the node's in-sync
+// recordDurableEnds records the log end offsets that a power loss would leave on the node's in-sync
 // replicas. A replica counts as in sync according to its leader's metadata or the latest metadata.
 // A proposed ISR member counts too, because the leader waits for it. Replicas that a fault has ever
 // damaged are skipped.
-func (r *run) durableEnds(n *world.Node) error {
+func (r *run) recordDurableEnds(n *world.Node) {
 	at := r.recorder.Now()
 	held := r.heldInSync(n)
 	if len(held) == 0 {
-		return nil
+		return
 	}
-	ends, err := r.afterPowerLoss(n)
+	logs, err := (&trial.Config{Ledger: r.ledger, LogDir: r.recoveryOf}).Durable(n)
 	if err != nil {
-		return err
+		r.recorder.Fail("power", fmt.Sprintf("recover what %s would have after a power loss: %v", n.Host, err))
+		return
 	}
 	newest := r.newestImage()
 	for _, h := range held {
@@ -77,13 +77,12 @@ func (r *run) durableEnds(n *world.Node) error {
 		}
 		op := &history.Op{
 			Client: "power", Node: n.ID, Kind: history.KindDurableEnd, Topic: h.topic.Text(), Partition: h.number,
-			Durable: &history.Durable{End: ends[id], Leader: h.leader},
+			Durable: &history.Durable{End: logs[probe.Partition{Topic: h.topic.Spec.Name, TopicID: id.Topic, Index: h.number}].End, Leader: h.leader},
 		}
 		r.recorder.Begin(op)
 		op.Invoke = at
 		r.recorder.End(op, history.OutcomeOK, 0, r.recorder.Now())
 	}
-	return nil
 }
 
 // heldInSync returns the node's in-sync replicas of topics that must survive a power loss.
@@ -128,42 +127,9 @@ func (r *run) newestImage() *metaimage.Image {
 	return newest
 }
 
-// afterPowerLoss recovers a copy of the node's disk that has only synced data, and returns the log
-// end offsets.
-func (r *run) afterPowerLoss(n *world.Node) (ends map[kafka.TopicPartition]int64, err error) {
-	disk := n.Disk.Peek().CrashClone(rand.New(nothingSurvives{}))
-	disk.SetCapacity(math.MaxInt64) // the disk may be full
-	ends = map[kafka.TopicPartition]int64{}
-	settled := map[kafka.TopicPartition]int64{}
-	for _, path := range n.LogDirs() {
-		dir, err := logdir.Open(r.recoveryOf(disk, path))
-		if err != nil {
-			return nil, fmt.Errorf("recover what %s would have after a power loss: %w", n.Host, err)
-		}
-		for _, log := range dir.Recovered() {
-			if slices.Contains(dir.Arrivals(), log.ID) {
-				ends[log.ID] = log.State.End
-			} else {
-				settled[log.ID] = max(settled[log.ID], log.State.End) // a stray copy is outdated
-			}
-		}
-		if err := dir.Close(false, 0); err != nil {
-			return nil, err
-		}
-	}
-	maps.Copy(ends, settled) // the copy of a move counts only if it is committed
-	return ends, nil
-}
-
 func (r *run) recoveryOf(disk *memfs.FS, path string) logdir.Config {
 	return logdir.Config{
 		FS: disk, Path: path, Clock: simclock.New(r.meter, nil).Boot(nil), Entropy: simclock.NewEntropy(nil, r.streams.Stream("power")), Events: event.Discard{}, OnOffline: func(error) {},
 		JournalBytes: 128 << 10, JournalBlockBytes: 64 << 10,
 	}
 }
-
-// nothingSurvives is a random source with which memfs draws a crash that loses all unsynced data.
-type nothingSurvives struct{}
-
-// Uint64 implements rand.Source.
-func (nothingSurvives) Uint64() uint64 { return 1 << 32 }

@@ -226,18 +226,7 @@ func (l *losses) all() (list []PartitionKey) {
 
 // EmptyCopy reports whether a node's replica of a partition has no data.
 func EmptyCopy(n *world.Node, f PartitionKey) bool {
-	for _, dir := range n.LogDirs() {
-		infos, err := n.Disk.Peek().List(dir + "/" + f.Name())
-		if err != nil {
-			continue // not in this directory
-		}
-		for _, info := range infos {
-			if strings.HasSuffix(info.Name, ".log") && info.Size > 0 {
-				return false
-			}
-		}
-	}
-	return true
+	return !slices.ContainsFunc(segmentsOf(n, f), func(s segmentFile) bool { return s.size > 0 })
 }
 
 // PartitionsIn returns the partitions that have a directory in a log directory.

@@ -2,14 +2,12 @@ package harness
 
 import (
 	"bytes"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
@@ -134,25 +132,16 @@ type FileBatch struct {
 // ValidBatches returns the batches of a node's replica that precede the first corrupt batch of their
 // segments. It also returns the number of segments with such a batch.
 func ValidBatches(n *world.Node, f PartitionKey) (list []FileBatch, corrupt int64) {
-	for _, dir := range n.LogDirs() {
-		at := path.Join(dir, f.Name())
-		infos, _ := n.Disk.Peek().List(at) // the replica may be in another directory
-		for _, info := range infos {
-			next, suffix, ok := seglog.ParseFileName(info.Name)
-			if !ok || suffix != seglog.LogSuffix {
-				continue
+	for _, s := range segmentsOf(n, f) {
+		raw, _ := vfs.ReadFile(n.Disk.Peek(), s.name, scanBytesMax) // the cleaner may have removed it
+		for position, next := 0, s.base; position < len(raw); {
+			h, b, _, err := batch.Next(raw[position:])
+			if err != nil || batch.CheckCRC(b) != nil || h.BaseOffset != next {
+				corrupt++
+				break
 			}
-			file := path.Join(at, info.Name)
-			raw, _ := vfs.ReadFile(n.Disk.Peek(), file, scanBytesMax) // the cleaner may have removed it
-			for position := 0; position < len(raw); {
-				h, b, _, err := batch.Next(raw[position:])
-				if err != nil || batch.CheckCRC(b) != nil || h.BaseOffset != next {
-					corrupt++
-					break
-				}
-				list = append(list, FileBatch{h, file, int64(position), b})
-				position, next = position+len(b), h.NextOffset()
-			}
+			list = append(list, FileBatch{h, s.name, int64(position), b})
+			position, next = position+len(b), h.NextOffset()
 		}
 	}
 	return list, corrupt

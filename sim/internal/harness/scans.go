@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -34,12 +35,6 @@ func (r *run) scanWhile(stop <-chan struct{}) {
 	for i := 0; r.world.Sleep(ScanEvery, stop); i++ {
 		r.scan(nil)
 		r.recordDurableEnds(r.world.Nodes()[i%len(r.world.Nodes())])
-	}
-}
-
-func (r *run) recordDurableEnds(n *world.Node) {
-	if err := r.durableEnds(n); err != nil {
-		r.recorder.Fail("power", err.Error())
 	}
 }
 
@@ -221,21 +216,35 @@ func RaftDir(n *world.Node) string { return path.Join(n.LogDirs()[0], metadataTo
 func isLog(name string) bool     { return strings.HasSuffix(name, ".log") }
 func IsRaftLog(name string) bool { return strings.HasPrefix(name, "moldau.raft.") }
 
+// segmentFile is the .log file of a segment.
+type segmentFile struct {
+	name       string
+	base, size int64
+}
+
+// segmentsOf returns the segments of a replica in all log directories of its node, by base offset.
+func segmentsOf(n *world.Node, f PartitionKey) (list []segmentFile) {
+	for _, dir := range n.LogDirs() {
+		infos, _ := n.Disk.Peek().List(path.Join(dir, f.Name())) // it may be in another directory
+		for _, info := range infos {
+			base, suffix, ok := seglog.ParseFileName(info.Name)
+			if ok && suffix == seglog.LogSuffix {
+				list = append(list, segmentFile{path.Join(dir, f.Name(), info.Name), base, info.Size})
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b segmentFile) int { return cmp.Compare(a.base, b.base) })
+	return list
+}
+
 // FilesIn reads the segments in a directory, in order.
 func FilesIn(n *world.Node, at string, segment func(name string) bool) (segments [][]byte) {
 	infos, err := n.Disk.Peek().List(at)
 	if err != nil {
 		return nil // already deleted
 	}
-	var names []string
-	for _, info := range infos {
-		if segment(info.Name) {
-			names = append(names, info.Name)
-		}
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		if raw, err := vfs.ReadFile(n.Disk.Peek(), path.Join(at, name), scanBytesMax); err == nil {
+	for _, info := range slices.DeleteFunc(infos, func(info vfs.Info) bool { return !segment(info.Name) }) {
+		if raw, err := vfs.ReadFile(n.Disk.Peek(), path.Join(at, info.Name), scanBytesMax); err == nil {
 			segments = append(segments, raw)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/due"
 	"github.com/moldau/moldau/sim/workload"
@@ -216,32 +215,18 @@ func (a *tierAudit) listing(prefix string) {
 	}
 }
 
-// segmentBases returns the base offsets of the segments of a replica, in order.
-func segmentBases(n *world.Node, topic string, partition int32) (bases []int64) {
-	for _, dir := range n.LogDirs() {
-		infos, _ := n.Disk.Peek().List(path.Join(dir, PartitionKey{topic, partition}.Name())) // it may be in another directory
-		for _, info := range infos {
-			if base, suffix, ok := seglog.ParseFileName(info.Name); ok && suffix == seglog.LogSuffix {
-				bases = append(bases, base)
-			}
-		}
-	}
-	slices.Sort(bases)
-	return bases
-}
-
 // checkDisks checks that each ISR member has all offsets above the root. It compares the disk with
 // metadata that it reads afterward, from the member and from its leader.
 func (a *tierAudit) checkDisks() {
 	for _, n := range a.r.world.Nodes() {
 		for _, t := range a.r.topics {
 			for number := range t.Partitions() {
-				bases, id := segmentBases(n, t.Spec.Name, number), kafka.TopicPartition{Topic: t.ID, Partition: number}
+				segments, id := segmentsOf(n, PartitionKey{t.Spec.Name, number}), kafka.TopicPartition{Topic: t.ID, Partition: number}
 				img := n.Image()
-				if len(bases) == 0 || img == nil {
+				if len(segments) == 0 || img == nil {
 					continue
 				}
-				own, start := img.Partition(id), plainStart{n.ID, id, bases[0]}
+				own, start := img.Partition(id), plainStart{n.ID, id, segments[0].base}
 				enabled, _ := img.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: t.Spec.Name}, "remote.storage.enable")
 				plain := slices.Contains(a.plainStarts, start)
 				if !plain && own != nil && own.Root == nil && enabled.Value != "true" {
@@ -251,9 +236,9 @@ func (a *tierAudit) checkDisks() {
 					continue
 				}
 				led := partitionOn(a.r.world.Node(own.Leader), id)
-				if led != nil && led.Root != nil && led.LeaderEpoch == own.LeaderEpoch && bases[0] > max(own.Root.Next(), led.Root.Next()) && !untiered(a.r.newestImage(), t.Spec.Name, led.Root, bases[0]) && !plain {
+				if led != nil && led.Root != nil && led.LeaderEpoch == own.LeaderEpoch && start.offset > max(own.Root.Next(), led.Root.Next()) && !untiered(a.r.newestImage(), t.Spec.Name, led.Root, start.offset) && !plain {
 					a.mu.Lock()
-					a.breach("neither-tier", "%s/%d: the log on %s starts at offset %d, but the store ends at %d", t.Spec.Name, number, n.Host, bases[0], led.Root.Next())
+					a.breach("neither-tier", "%s/%d: the log on %s starts at offset %d, but the store ends at %d", t.Spec.Name, number, n.Host, start.offset, led.Root.Next())
 					a.mu.Unlock()
 				}
 			}

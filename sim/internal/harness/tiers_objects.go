@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/records"
 )
 
@@ -46,24 +47,7 @@ func (o *listedObject) checkBatches(data []byte) error {
 	if int64(len(data)) < o.bytes {
 		return fmt.Errorf("it has %d bytes instead of at least %d", len(data), o.bytes)
 	}
-	next := o.start
-	for raw := data[:o.bytes]; len(raw) > 0; {
-		b, rest, err := records.Next(raw)
-		if err == nil {
-			err = b.Check()
-		}
-		if err != nil {
-			return err
-		}
-		if b.BaseOffset != next {
-			return fmt.Errorf("offset %d follows offset %d", b.BaseOffset, next-1)
-		}
-		next, raw = b.LastOffset()+1, rest
-	}
-	if next != o.end {
-		return fmt.Errorf("it ends at offset %d instead of %d", next, o.end)
-	}
-	return nil
+	return trial.CheckBatches(data[:o.bytes], o.start, o.end)
 }
 
 // endOfBatches returns the offset after the batches with which an object begins, or 0.

@@ -29,7 +29,7 @@ func (r *run) attachTrials() {
 		return
 	}
 	r.trials = trial.New(trial.Config{
-		World: r.world, Ledger: r.ledger, Rand: r.streams.Stream("trials"), Now: r.watch.Latest, LogDir: r.recoveryOf, Lossy: nothingSurvives{},
+		World: r.world, Ledger: r.ledger, Rand: r.streams.Stream("trials"), Now: r.watch.Latest, LogDir: r.recoveryOf,
 		Sound: r.diskSound, Report: r.falseBelief,
 	})
 }

@@ -25,12 +25,6 @@ func (e *episode) truncateTo(l *log, base, offset int64) {
 	l.epoch++
 }
 
-// beginTruncation records a truncation that may or may not take effect.
-func (l *log) beginTruncation(offset int64) {
-	l.truncateTo = offset
-	l.blur(offset)
-}
-
 // restartLog restarts a log above its end, like a follower that has fallen behind.
 func (e *episode) restartLog(l *log) {
 	var producers []seglog.ProducerEntry

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/sim/internal/trial"
 )
 
 // fault is a kind of injected fault.
@@ -148,11 +149,6 @@ func (d *disk) crashLocked(f fault) {
 	}
 }
 
-// nothingSurvives is a random source with which memfs loses all unsynced data.
-type nothingSurvives struct{}
-
-func (nothingSurvives) Uint64() uint64 { return 1 << 32 }
-
 // imageOf returns what a crash would leave now, and the segments with a tail. The process continues.
 func (d *disk) imageOf(f fault) (image *memfs.FS, tails []string) {
 	d.mu.Lock()
@@ -166,7 +162,7 @@ func (d *disk) imageAfter(f fault) (image *memfs.FS) {
 	case f != powerLoss:
 		image = d.Clone()
 	case d.rand.IntN(2) == 0:
-		image = d.CrashClone(rand.New(nothingSurvives{}))
+		image = d.CrashClone(rand.New(trial.NothingSurvives{}))
 	default:
 		image = d.CrashClone(d.rand)
 	}

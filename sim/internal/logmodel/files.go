@@ -193,9 +193,6 @@ func (e *episode) checkCheckpoints(l *log) {
 
 // checkCheckpoint checks the log's line in one of Kafka's checkpoints. A missing line means 0.
 func (e *episode) checkCheckpoint(l *log, file string, want int64) {
-	var got int64
-	if _, line, found := bytes.Cut(e.readFile(e.settings.paths[l.dir]+"/"+file), fmt.Appendf(nil, "\n%s %d ", l.topic, l.id.Partition)); found {
-		_, _ = fmt.Sscan(string(line), &got) // the comparison reports a 0
-	}
+	got := trial.Checkpoint(e.disk.FS, e.settings.paths[l.dir], file)[l.String()]
 	e.require(got == want || file == seglog.HighWatermarkFile && got <= want && want == l.start, "%v has the offset %d in %s, not %d", l, got, file, want)
 }

@@ -74,10 +74,10 @@ func (l *log) lostWithMarker(p *producer, recovered []seglog.ProducerEntry) bool
 	return len(p.batches) == 0 && l.expired[p.marker] && !known
 }
 
-// blur prepares a truncation to an offset. The log may forget an affected producer only if retention or
-// the cleaner has removed the batches from which it would restore that producer.
-func (l *log) blur(offset int64) {
-	l.detailedFrom = l.end()
+// beginTruncation records a truncation that may or may not take effect. The log may forget an affected producer
+// only if retention or the cleaner has removed the batches from which it would restore that producer.
+func (l *log) beginTruncation(offset int64) {
+	l.truncateTo, l.detailedFrom = offset, l.end()
 	for _, b := range l.from(offset) {
 		removed := slices.ContainsFunc(l.below(max(l.start, l.indexed)), func(x *entry) bool { return x.ProducerID == b.ProducerID })
 		if b.ProducerID >= 0 && removed {

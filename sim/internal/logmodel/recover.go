@@ -158,14 +158,14 @@ func (e *episode) cutUngranted(l *log) {
 		e.must(dir.CutUngranted(l.id, l.epoch-1))
 		return
 	}
-	x, before := *last(epochs), found(dir, l.id).State
+	x, synced := *last(epochs), found(dir, l.id).State.Evidence.SyncedThrough
 	e.note("%v: epoch %d at %d is not granted", l, x.Epoch, x.Offset)
 	l.beginTruncation(x.Offset)
 	e.must(dir.CutUngranted(l.id, x.Epoch-1))
 	e.checkAlive()
 	st := found(dir, l.id).State
 	want := seglog.Doubtful
-	if x.Offset < before.Evidence.SyncedThrough {
+	if x.Offset < synced {
 		want = seglog.Damaged
 	}
 	e.require(st.End == x.Offset && st.Evidence.Recorded >= want && st.Evidence.LastEpoch == epochs[len(epochs)-2].Epoch, "%v is truncated to %+v", l, st)

@@ -25,11 +25,11 @@ const (
 	timeEntry      = 12
 )
 
-// checkpoint returns the offsets in one of Kafka's checkpoints, by the name of the partition's
+// Checkpoint returns the offsets in one of Kafka's checkpoints, by the name of the partition's
 // directory. A missing file has none.
-func (c *dirCopy) checkpoint(file string) map[string]int64 {
+func Checkpoint(disk vfs.FS, dir, file string) map[string]int64 {
 	offsets := map[string]int64{}
-	raw, _ := vfs.ReadFile(c.disk, path.Join(c.path, file), fileBytesMax)
+	raw, _ := vfs.ReadFile(disk, path.Join(dir, file), fileBytesMax)
 	for line := range strings.Lines(string(raw)) {
 		if f := strings.Fields(line); len(f) == 3 {
 			offsets[f[0]+"-"+f[1]], _ = strconv.ParseInt(f[2], 10, 64) // the comparison reports a 0
@@ -71,7 +71,11 @@ func CheckSegments(disk vfs.FS, dir string, start, end, indexedFrom int64) error
 		}
 		name := path.Join(dir, fmt.Sprintf("%020d", base))
 		var batches []stored
-		if batches, next, err = scan(disk, files[base], base); err == nil && base >= indexedFrom {
+		raw, err := vfs.ReadFile(disk, files[base], fileBytesMax)
+		if err == nil {
+			batches, next, err = scan(raw, base)
+		}
+		if err == nil && base >= indexedFrom {
 			err = checkIndexes(disk, name, base, batches)
 		}
 		if err != nil {
@@ -84,11 +88,19 @@ func CheckSegments(disk vfs.FS, dir string, start, end, indexedFrom int64) error
 	return nil
 }
 
+// CheckBatches checks that raw consists of valid batches for exactly the offsets from start to end.
+func CheckBatches(raw []byte, start, end int64) error {
+	_, next, err := scan(raw, start)
+	if err == nil && next != end {
+		return fmt.Errorf("it ends at offset %d instead of %d", next, end)
+	}
+	return err
+}
+
 // scan returns the batches of a segment and the offset after them.
-func scan(disk vfs.FS, file string, base int64) (batches []stored, next int64, err error) {
-	all, err := vfs.ReadFile(disk, file, fileBytesMax)
+func scan(all []byte, base int64) (batches []stored, next int64, err error) {
 	next, timestamp := base, int64(-1)
-	for raw := all; err == nil && len(raw) > 0; {
+	for raw := all; len(raw) > 0; {
 		h, rest, err := records.Next(raw)
 		if err == nil {
 			err = h.Check()
@@ -105,7 +117,7 @@ func scan(disk vfs.FS, file string, base int64) (batches []stored, next int64, e
 		batches = append(batches, stored{int64(len(all) - len(raw)), h.LastOffset(), timestamp})
 		raw, next = rest, h.LastOffset()+1
 	}
-	return batches, next, err
+	return batches, next, nil
 }
 
 // readIndex returns the contents of an index file. A missing file is empty.

@@ -3,6 +3,9 @@ package trial
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
 	"path"
 	"slices"
 
@@ -28,11 +31,20 @@ type dirCopy struct {
 	before map[string]seglog.State
 }
 
-// foundLog is a log that recovery has found in a copy.
-type foundLog struct {
-	truth.Recovered
-	id       probe.Partition
-	arriving bool // it is the target of a move
+// NothingSurvives is a random source with which memfs draws a crash that loses all unsynced data.
+type NothingSurvives struct{}
+
+// Uint64 implements rand.Source.
+func (NothingSurvives) Uint64() uint64 { return 1 << 32 }
+
+// copiesOf returns the log directories of a node after a power loss.
+func (cfg *Config) copiesOf(n *world.Node, crash rand.Source) (copies []*dirCopy) {
+	disk := n.Disk.Peek().CrashClone(rand.New(crash))
+	disk.SetCapacity(math.MaxInt64) // the disk may be full
+	for _, dir := range n.LogDirs() {
+		copies = append(copies, &dirCopy{cfg: cfg, disk: disk, path: dir, indexedFrom: math.MaxInt64})
+	}
+	return copies
 }
 
 func stoppedCleanly(n *world.Node, dir string) bool {
@@ -42,42 +54,67 @@ func stoppedCleanly(n *world.Node, dir string) bool {
 
 func nameOf(log *logdir.Recovered) string { return fmt.Sprintf("%s-%d", log.Topic, log.ID.Partition) }
 
-// recoverAndStop recovers the copy, opens all its logs and shuts it down cleanly.
-func (c *dirCopy) recoverAndStop() (logs []foundLog, err error) {
-	dir, err := logdir.Open(c.cfg.LogDir(c.disk, c.path))
-	if err != nil {
-		return nil, err
+// Durable returns the logs that a node would have if it lost all unsynced data now.
+func (cfg *Config) Durable(n *world.Node) (map[probe.Partition]truth.Recovered, error) {
+	return cfg.recoverAll(n, cfg.copiesOf(n, NothingSurvives{}), func(_ *dirCopy, dir *logdir.Dir) error { return dir.Close(false, 0) })
+}
+
+// recoverAll recovers each copy and closes it with stop. It returns one log for each replica. The target of
+// a move counts only if the source is gone. A stray copy counts only if the replica is not in use.
+func (cfg *Config) recoverAll(n *world.Node, copies []*dirCopy, stop func(*dirCopy, *logdir.Dir) error) (map[probe.Partition]truth.Recovered, error) {
+	logs, settled := map[probe.Partition]truth.Recovered{}, map[probe.Partition]truth.Recovered{}
+	for _, c := range copies {
+		dir, err := logdir.Open(cfg.LogDir(c.disk, c.path))
+		if err != nil {
+			return nil, err
+		}
+		for _, log := range dir.Recovered() {
+			id := probe.Partition{Topic: log.Topic, TopicID: log.ID.Topic, Index: log.ID.Partition}
+			_, home := cfg.Ledger.Replica(n.ID, id)
+			other, twice := settled[id]
+			switch {
+			case slices.Contains(dir.Arrivals(), log.ID):
+				logs[id] = describe(&log.State)
+			case !twice, c.path == home, home == "" && log.State.End > other.End:
+				settled[id] = describe(&log.State)
+			}
+		}
+		err = stop(c, dir)
+		if err != nil {
+			return nil, err
+		}
 	}
+	maps.Copy(logs, settled)
+	return logs, nil
+}
+
+func describe(st *seglog.State) truth.Recovered {
+	found := st.Evidence
+	found.Recorded = seglog.Intact
+	return truth.Recovered{
+		Start: st.LogStart, End: st.End, LastEpoch: found.LastEpoch, Damaged: seglog.Classify(kafka.DurabilitySync, found) == seglog.Damaged,
+		Epochs: replica.InspectEpochs(st.Epochs), Producers: replica.InspectProducers(st.Producers),
+	}
+}
+
+// stop opens all logs of the recovered copy and shuts it down cleanly.
+func (c *dirCopy) stop(dir *logdir.Dir) (err error) {
 	c.before = map[string]seglog.State{}
 	for _, log := range dir.Recovered() {
-		if err = log.Err; err != nil {
-			break
+		c.before[nameOf(&log)] = log.State
+		p, _, failure := dir.Adopt(log.ID, logdir.Options{})
+		if failure == nil {
+			failure = p.SetStanding(seglog.Intact) // as a replica does when it has caught up
 		}
-		st, found := log.State, log.State.Evidence
-		found.Recorded = seglog.Intact
-		c.before[nameOf(&log)] = st
-		recovered := truth.Recovered{
-			Start: st.LogStart, End: st.End, LastEpoch: found.LastEpoch, Damaged: seglog.Classify(kafka.DurabilitySync, found) == seglog.Damaged,
-			Epochs: replica.InspectEpochs(st.Epochs), Producers: replica.InspectProducers(st.Producers),
-		}
-		id := probe.Partition{Topic: log.Topic, TopicID: log.ID.Topic, Index: log.ID.Partition}
-		logs = append(logs, foundLog{recovered, id, slices.Contains(dir.Arrivals(), log.ID)})
-		var p *logdir.Partition
-		p, _, err = dir.Adopt(log.ID, logdir.Options{})
-		if err == nil {
-			err = p.SetStanding(seglog.Intact) // as a replica does when it has caught up
-		}
-		if err != nil {
-			break
-		}
+		err = errors.Join(err, log.Err, failure)
 	}
-	return logs, errors.Join(err, dir.Close(true, 0))
+	return errors.Join(err, dir.Close(true, 0))
 }
 
 // checkStopped checks the files after a clean shutdown. Recovery must then find the logs that Kafka's
 // checkpoints describe, without any repair.
 func (c *dirCopy) checkStopped() error {
-	starts, ends, watermarks := c.checkpoint(seglog.LogStartFile), c.checkpoint(seglog.RecoveryPointFile), c.checkpoint(seglog.HighWatermarkFile)
+	starts, ends, watermarks := Checkpoint(c.disk, c.path, seglog.LogStartFile), Checkpoint(c.disk, c.path, seglog.RecoveryPointFile), Checkpoint(c.disk, c.path, seglog.HighWatermarkFile)
 	files := c.disk.Clone() // recovery may repair the files
 	dir, err := logdir.Open(c.cfg.LogDir(c.disk, c.path))
 	if err != nil {

@@ -9,8 +9,6 @@ package trial
 
 import (
 	"fmt"
-	"maps"
-	"math"
 	"math/rand/v2"
 	"path"
 	"strings"
@@ -20,7 +18,6 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -48,8 +45,6 @@ type Config struct {
 	Now    func() time.Time
 	// LogDir returns the configuration with which a copy is opened.
 	LogDir func(disk *memfs.FS, path string) logdir.Config
-	// Lossy is a random source with which a crash loses all unsynced data.
-	Lossy rand.Source
 	// Sound reports whether a node's disk has stored what it was given.
 	Sound func(*world.Node) bool
 	// Report receives each violation.
@@ -141,7 +136,7 @@ func (t *Trials) Run(stop <-chan struct{}) {
 
 // try executes one trial. Half of the crashes lose all unsynced data, and the others a random part.
 func (t *Trials) try(m moment) {
-	n, crash := t.cfg.World.Node(m.node), t.cfg.Lossy
+	n, crash := t.cfg.World.Node(m.node), rand.Source(NothingSurvives{})
 	if m.kind == removal || m.kind != truth.Suspect && m.seed%2 == 0 {
 		crash = rand.NewPCG(m.seed, 0)
 	}
@@ -149,12 +144,12 @@ func (t *Trials) try(m moment) {
 	if len(claims) == 0 {
 		return
 	}
-	copies := t.copiesOf(n, crash)
+	copies := t.cfg.copiesOf(n, crash)
 	if !t.cfg.Sound(n) {
 		return
 	}
 	t.cfg.World.Trace("truth", fmt.Sprintf("trial recovery of %s: %s", n.Host, m.kind))
-	logs, err := t.recoverAll(n, copies)
+	logs, err := t.cfg.recoverAll(n, copies, (*dirCopy).stop)
 	if err == nil {
 		t.cfg.Ledger.CheckRecovered(claims, logs)
 	}
@@ -166,30 +161,6 @@ func (t *Trials) try(m moment) {
 	}
 }
 
-// recoverAll returns one log for each replica. The target of a move counts only if the source is gone, and
-// a stray copy only if the replica's own log directory has no log.
-func (t *Trials) recoverAll(n *world.Node, copies []*dirCopy) (map[probe.Partition]truth.Recovered, error) {
-	logs, settled := map[probe.Partition]truth.Recovered{}, map[probe.Partition]truth.Recovered{}
-	for _, c := range copies {
-		found, err := c.recoverAndStop()
-		if err != nil {
-			return nil, err
-		}
-		for _, log := range found {
-			_, home := t.cfg.Ledger.Replica(n.ID, log.id)
-			_, other := settled[log.id]
-			switch {
-			case log.arriving:
-				logs[log.id] = log.Recovered
-			case !other || c.path == home:
-				settled[log.id] = log.Recovered
-			}
-		}
-	}
-	maps.Copy(logs, settled)
-	return logs, nil
-}
-
 // Finish checks the log directories that have stopped cleanly at the end of a run. It also compares the
 // index files of the nodes for which keptIndexes holds.
 func (t *Trials) Finish(keptIndexes func(*world.Node) bool) {
@@ -197,7 +168,7 @@ func (t *Trials) Finish(keptIndexes func(*world.Node) bool) {
 		return
 	}
 	for _, n := range t.cfg.World.Nodes() {
-		for _, c := range t.copiesOf(n, t.cfg.Lossy) {
+		for _, c := range t.cfg.copiesOf(n, NothingSurvives{}) {
 			if !t.cfg.Sound(n) || !stoppedCleanly(n, c.path) {
 				continue
 			}
@@ -211,14 +182,4 @@ func (t *Trials) Finish(keptIndexes func(*world.Node) bool) {
 			}
 		}
 	}
-}
-
-// copiesOf returns the log directories of a node after a power loss.
-func (t *Trials) copiesOf(n *world.Node, crash rand.Source) (copies []*dirCopy) {
-	disk := n.Disk.Peek().CrashClone(rand.New(crash))
-	disk.SetCapacity(math.MaxInt64)
-	for _, dir := range n.LogDirs() {
-		copies = append(copies, &dirCopy{cfg: &t.cfg, disk: disk, path: dir, indexedFrom: math.MaxInt64})
-	}
-	return copies
 }

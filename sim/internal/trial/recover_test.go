@@ -1,4 +1,4 @@
-package harness
+package trial
 
 import (
 	"math/rand/v2"
@@ -31,7 +31,7 @@ func TestNothingSurvives(t *testing.T) {
 			}
 		}
 	}
-	left := disk.CrashClone(rand.New(nothingSurvives{}))
+	left := disk.CrashClone(rand.New(NothingSurvives{}))
 	if b, err := vfs.ReadFile(left, "/synced", 100); err != nil || string(b) != "one" {
 		t.Errorf("the file that was synced has %q: %v", b, err)
 	}
