@@ -302,6 +302,11 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.know(choose[int32](caused, 3, 4))
 			s.respond(batch(7, 5), kafka.ErrOutOfOrderSequenceNumber)
 		},
+		"no-cause: unconfirmed leader without a gap": func(s *script, caused bool) {
+			s.know(choose[int32](caused, 3, 4))
+			s.Trace("n2", "paused")
+			s.respond(batch(7, 5), kafka.ErrNotLeaderOrFollower)
+		},
 		"no-cause: another producer has expired": func(s *script, caused bool) {
 			s.Log.Properties = []config.Property{{Name: "producer.id.expiration.ms", Value: "1"}}
 			s.know(0)

@@ -75,6 +75,7 @@ func rules() []rule {
 	storage := anyOf(nodeDiskFailed, replicaCorrupted, unopened, allOf(remote, anyOf(storeReadFailed, nodeStalled, rootReplaced)), nodeDown, ringOutdated)
 	coordinatorFailed := ofLog(peersFailed, underMinISR, replicaCorrupted, queueFull)
 	staleState := anyOf(ofLog(deposed), stateLost)
+	gap := anyOf(allOf(outOfSequence, predecessorInDoubt), markerLost)
 	return []rule{
 		// Connections.
 		{codes{unreachable}, nil, anyOf(nodeDown, exiting, clientCutOff, clientDelayed, sentAway)},
@@ -112,7 +113,8 @@ func rules() []rule {
 		{codes{kafka.ErrNotEnoughReplicas, kafka.ErrNotEnoughReplicasAfterAppend}, apis{kmsg.Produce, kmsg.WriteTxnMarkers}, underMinISR},
 		{codes{kafka.ErrNotEnoughReplicas}, produce, anyOf(txnUnavailable, txnQueueFull, completing)},
 		{codes{kafka.ErrNotLeaderOrFollower}, produce, anyOf(queueBusy, nodeStalled, allOf(producerUnknown, predecessorInDoubt), awaitsMarkers)},
-		{codes{kafka.ErrOutOfOrderSequenceNumber}, produce, anyOf(allOf(outOfSequence, predecessorInDoubt), markerLost)},
+		{codes{kafka.ErrNotLeaderOrFollower}, produce, allOf(gap, peersFailed)}, // the controller must confirm the leader that reports a gap
+		{codes{kafka.ErrOutOfOrderSequenceNumber}, produce, gap},
 		{codes{kafka.ErrDuplicateSequenceNumber}, produce, retried},
 		{codes{kafka.ErrInvalidProducerEpoch}, produce, epochSuperseded},
 		{codes{kafka.ErrMessageTooLarge}, produce, larger(1<<20, "max.message.bytes", "message.max.bytes")},
