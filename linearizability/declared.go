@@ -11,7 +11,7 @@ import (
 // without input would pass trivially.
 func (x *index) missing() (texts []string) {
 	for _, e := range x.events {
-		if e.Kind != history.EventPromised {
+		if e.Kind != history.EventPromised || e.Name == string(history.EventTxnTimedOut) { // a run need not have a timeout
 			continue
 		}
 		clients := e.Clients

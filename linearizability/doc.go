@@ -17,7 +17,7 @@
 //	                  ├─> liveness     progress after healing, leaked resources
 //	                  ├─> quorum       one metadata log, and one image at each offset
 //	                  ├─> replication  leaders, ISR, ELR, truncation, durability
-//	                  ├─> shares       queues: no loss, final acknowledgements
+//	                  ├─> shares       queues: no loss, one holder, final acknowledgements
 //	                  ├─> tiers        objects exist, join, and are removed in the end
 //	                  ├─> beliefs      the nodes' memory and files against the truth
 //	                  ├─> causes       each error that a client receives has a cause
@@ -192,19 +192,19 @@
 //   - partitions that end with a producer epoch that a completed transaction has closed.
 //
 // The anomalies checker detects reads of aborted or open transactions. The checker assumes that
-// clients compute correct results. The history must have each timeout (history.EventTxnTimedOut).
+// clients compute correct results. It adds the skew of the clocks to the age of a transaction.
+// If the history declares history.EventTxnTimedOut, a timeout also needs that event.
 //
 // # shares
 //
 // For a share group that starts at the earliest offset, this checker detects:
 //
 //   - a record that is delivered to a request that started after its acknowledgement was confirmed;
+//   - a record that is delivered to a member while another member provably holds it;
 //   - a record below the group's start offset that is neither acknowledged nor at the delivery limit.
 //
 // A delivery whose response was lost counts toward the limit. Each such fetch may therefore hide
-// one missing delivery. The checker deadlines requires that the group advances. A history cannot show
-// who holds a lock, because an acknowledgement below the start offset always succeeds. The audits of
-// share partitions and the model of the scenario queues check the locks.
+// one missing delivery. The checker deadlines requires that the group advances.
 //
 // # tiers
 //

@@ -32,6 +32,7 @@ func checkTransactions(r *run) {
 // transaction holds the operations of one transaction.
 type transaction struct {
 	name             string
+	began            int64
 	writes           []*history.Op
 	ends             []*history.Op // operations that may have ended it
 	commit           *history.Op   // the acknowledged commit
@@ -55,7 +56,7 @@ type exactlyOnce struct {
 func (x *exactlyOnce) get(name string) *transaction {
 	t := x.txns[name]
 	if t == nil {
-		t = &transaction{name: name}
+		t = &transaction{name: name, began: never}
 		x.txns[name], x.names = t, append(x.names, name)
 	}
 	return t
@@ -65,8 +66,11 @@ func (x *exactlyOnce) add(op *history.Op) {
 	switch {
 	case op.Produce != nil && op.Produce.Txn != "":
 		t := x.get(op.Produce.Txn)
-		t.writes = append(t.writes, op)
-	case op.Kind == history.KindEndTxn:
+		t.writes, t.began = append(t.writes, op), min(t.began, op.Invoke)
+	case op.Txn != nil && op.Kind != history.KindEndTxn:
+		t := x.get(op.Txn.Txn)
+		t.began = min(t.began, op.Invoke)
+	case op.Txn != nil:
 		t := x.get(op.Txn.Txn)
 		if op.Outcome != history.OutcomeFailed {
 			t.ends = append(t.ends, op)
@@ -320,7 +324,8 @@ func (x *exactlyOnce) fenced() {
 			if x.byFormerLeader(op) || x.forgotten(op, inits[by.Producer.TransactionalID]) {
 				continue
 			}
-			if !x.replaced(op, inits[by.Producer.TransactionalID]) && !x.timedOut(producer, op.Return) {
+			timedOut := x.expired(op, t.began, inits[by.Producer.TransactionalID]) && x.abortedByTimer(producer, op.Return)
+			if !timedOut && !x.replaced(op, inits[by.Producer.TransactionalID]) {
 				x.violation("fenced-for-nothing", append([]*history.Op{op}, t.ends...), "%s rejected transaction %s with code %d, although its producer was neither replaced nor timed out", x.target(op), name, op.Code)
 			}
 		}
@@ -387,10 +392,25 @@ func (x *exactlyOnce) forgotten(op *history.Op, inits []*history.Op) bool {
 	return false
 }
 
-// timedOut reports whether a coordinator has aborted a transaction of a producer's epoch by the given
-// time. The coordinator's audit checks the age of that transaction by the clock that measures it.
-func (x *exactlyOnce) timedOut(by producerEpoch, at int64) bool {
-	return slices.ContainsFunc(x.events, func(e *history.Event) bool {
+// expired reports whether a transaction may have timed out. Clocks may run fast, and a new
+// coordinator measures the timeout from a timestamp that another clock produced.
+func (x *exactlyOnce) expired(op *history.Op, began int64, inits []*history.Op) bool {
+	var behindMs, aheadMs int64
+	for _, e := range x.events {
+		if e.Kind == history.EventClock && e.At <= op.Return {
+			behindMs, aheadMs = max(behindMs, -e.SkewMs), max(aheadMs, e.SkewMs)
+		}
+	}
+	ageMs := (op.Return-began)/1e6 + behindMs + aheadMs
+	return slices.ContainsFunc(inits, func(init *history.Op) bool {
+		return init.Producer.ExpiresNs > 0 && ageMs*10 >= init.Producer.ExpiresNs/1e6*8
+	})
+}
+
+// abortedByTimer reports whether a coordinator may have aborted a transaction of a producer's epoch by
+// the given time. That is always possible in a history that does not declare the timeouts.
+func (x *exactlyOnce) abortedByTimer(by producerEpoch, at int64) bool {
+	return !x.declared(history.EventTxnTimedOut) || slices.ContainsFunc(x.events, func(e *history.Event) bool {
 		return e.Kind == history.EventTxnTimedOut && e.At <= at && by == producerEpoch{e.Producer.ID, e.Producer.Epoch}
 	})
 }

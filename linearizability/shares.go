@@ -26,6 +26,7 @@ type shareKey struct {
 // checkShares checks share groups that start at the earliest offset and whose offsets are not reset:
 //   - A delivered record was appended at that offset.
 //   - No record is delivered by a request that starts after its acceptance or rejection was confirmed.
+//   - No record is delivered to a second member while the first member holds it.
 //   - No record is lost: each record below the group's start offset was acknowledged or reached the delivery limit.
 func checkShares(r *run) {
 	lives := map[shareKey]*shareLife{}
@@ -50,6 +51,7 @@ func checkShares(r *run) {
 	for _, key := range keys {
 		r.shareOrigin(key, lives[key])
 		r.shareRedelivery(key, lives[key])
+		r.shareHolders(key, lives[key])
 	}
 	for _, op := range r.ops {
 		if op.Kind == history.KindShareStart && op.OK() {
@@ -98,6 +100,49 @@ func (r *run) broughtBack(key shareKey, ack, fetch shareStep) bool {
 		leads := e.Kind == history.EventLeads && e.Lead.Topic == p.topic.Name && e.Partition == p.key.Partition
 		return leads && record.first.Invoke < e.At && e.At < fetch.op.Return && e.Lead.End <= ack.Offset
 	}) || slices.ContainsFunc(p.appends, func(other *appended) bool { return other != record && other.offset == ack.Offset })
+}
+
+// shareHolders checks that locks are exclusive. A successful acknowledgement proves that the member
+// held the record from its fetch until then, unless the record could already be complete or the
+// member could have acquired it again without receiving it.
+func (r *run) shareHolders(key shareKey, life *shareLife) {
+	for _, a := range life.acks {
+		own := slices.IndexFunc(life.fetches, func(f shareStep) bool { return f.op.ID == a.Fetch })
+		if !a.op.OK() || own < 0 || life.mayBeComplete(a) || key.part.mayBeDeleted(a) {
+			continue
+		}
+		from := life.fetches[own].op
+		for _, f := range life.fetches {
+			if f.Offset == a.Offset && f.op.Share.Member != a.op.Share.Member && f.op.Invoke > from.Return && f.op.Return < a.op.Invoke && !r.shareFetchedAgain(from, a.op) {
+				r.violation("share-two-holders", []*history.Op{from, f.op, a.op}, "two members of group %s held offset %d of %s", key.group, a.Offset, key.part)
+				return
+			}
+		}
+	}
+}
+
+// mayBeComplete reports whether the record could be complete without the acknowledgement a, before
+// a returned.
+func (life *shareLife) mayBeComplete(a shareStep) bool {
+	return slices.ContainsFunc(life.acks, func(o shareStep) bool { return o.op != a.op && o.Ack.Completes() && o.op.Invoke <= a.op.Return }) ||
+		slices.ContainsFunc(life.fetches, func(f shareStep) bool { return f.Count >= a.op.Share.Limit-1 && f.op.Invoke <= a.op.Return })
+}
+
+// mayBeDeleted reports whether the log start offset may have passed a record before its acknowledgement
+// returned. That is ruled out only by a later operation that shows a lower start.
+func (p *partition) mayBeDeleted(a shareStep) bool {
+	return p.final.start > a.Offset && !slices.ContainsFunc(p.all(), func(op *history.Op) bool {
+		start := logStart(op)
+		return op.Invoke >= a.op.Return && start != history.Unknown && start <= a.Offset
+	})
+}
+
+// shareFetchedAgain reports whether the member of an acknowledgement sent a fetch with an unknown
+// result after the given fetch, or along with the acknowledgement.
+func (r *run) shareFetchedAgain(fetch, ack *history.Op) bool {
+	return slices.ContainsFunc(r.ops, func(op *history.Op) bool {
+		return op.Kind == history.KindShareFetch && op.Share != nil && op.Share.Member == ack.Share.Member && !op.OK() && op.Invoke >= fetch.Return && op.Invoke <= ack.Invoke
+	})
 }
 
 // shareLosses checks that a group has completed each record below the start offset in a response. A

@@ -245,7 +245,8 @@ type Delete struct {
 	LowWatermark int64 `json:"lowWatermark"`
 }
 
-// Txn describes the end of a producer's transaction.
+// Txn describes the end of a producer's transaction. In an operation of any other kind, it marks
+// the start of the transaction.
 type Txn struct {
 	Txn           string `json:"txn"`
 	Commit        bool   `json:"commit"`

@@ -4,27 +4,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/txn"
 	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 )
 
-// timeouts is an event sink that reports the transactions that time out to a recorder.
-type timeouts struct{ recorder *workload.Recorder }
-
-func (s timeouts) Emit(e event.Event) {
-	if e, ok := e.(txn.TransactionTimedOut); ok {
-		s.recorder.Event(history.Event{Kind: history.EventTxnTimedOut, Producer: &history.Producer{ID: e.ProducerID, Epoch: e.Epoch}})
-	}
-}
-
 // TestTransform runs transactional group members, including older clients. They fence each other,
 // die and stall during transactions, and the node restarts.
 func TestTransform(t *testing.T) {
 	inBubble(t, 3, func(b *harness) {
-		b.sink = timeouts{b.recorder}
 		b.start()
 		out := keeps("out", 2)
 		out.Transactional = true

@@ -549,7 +549,7 @@ func (x *transactor) addPartitions() stepResult {
 		x.added = append(x.added, actor.Part{Topic: l.topic.ID, Number: l.number})
 	}
 	return x.persist(func() stepResult {
-		op := &history.Op{Kind: history.KindMetadata}
+		op := &history.Op{Kind: history.KindMetadata, Txn: &history.Txn{Txn: x.txn, ProducerID: x.by, ProducerEpoch: x.epoch}}
 		resp, ok := x.roundTrip(req, op).(*kmsg.AddPartitionsToTxnResponse)
 		if !ok {
 			return stepRetry

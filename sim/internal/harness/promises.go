@@ -9,6 +9,7 @@ import (
 // announcement, an incomplete history would pass.
 func (r *run) promiseRecords() {
 	r.promises(string(history.EventHealed), history.Unknown)
+	r.promises(string(history.EventTxnTimedOut), history.Unknown)
 	if len(r.plan.Nodes) > 1 {
 		r.promises(string(history.KindRaftLog), history.Unknown) // a snapshot may have replaced all entries on one node
 		r.promises(string(history.KindPartitionState), history.Unknown)
