@@ -18,10 +18,10 @@ import (
 	"github.com/moldau/moldau/sim/world"
 )
 
-// Operator runs two sites. All exported fields are required.
+// Operator runs two sites. All exported fields except NewSite are required.
 type Operator struct {
 	World *world.World
-	// NewSite returns an empty world on the network of World.
+	// NewSite returns an empty world on the network of World. If it is nil, nothing observes the sites.
 	NewSite func(name string) *world.World
 	Net     world.Net
 	Clock   clock.Clock

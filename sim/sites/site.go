@@ -18,6 +18,7 @@ import (
 
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/mirror"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/workload"
@@ -40,8 +41,17 @@ type site struct {
 	*mirroring.Cluster
 }
 
+func (o *Operator) newWorld(name string) *world.World {
+	if o.NewSite != nil {
+		return o.NewSite(name)
+	}
+	w := world.New(world.Config{Timebase: o.World.Timebase(), Streams: o.World.Streams().Sub(name), Trace: o.World.Trace, Event: func(history.Event) {}})
+	w.Fabric, w.Marks = o.World.Fabric, o.World.Marks
+	return w
+}
+
 func (o *Operator) newSite(name string, nodes []world.NodeConfig) *site {
-	w := o.NewSite(name)
+	w := o.newWorld(name)
 	s := &site{name: name, topics: []workload.TopicSpec{{Name: eventsTopic}, {Name: tableTopic, Compacted: true}}}
 	for _, cfg := range nodes {
 		n := w.AddNode(cfg)
