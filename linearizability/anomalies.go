@@ -223,9 +223,9 @@ func (a *anomalies) inOtherLog(s observation, op *history.Op) bool {
 }
 
 // maybeHidden reports whether a transaction wrote a record, and no read_committed read has returned
-// that record. The transactions checker verifies that it was aborted.
+// that record since its last marker. The transactions checker verifies that it was aborted.
 func maybeHidden(sent *appended) bool {
-	return sent != nil && sent.first.Produce.Txn != "" && (!sent.visible || sent.repeats)
+	return sent != nil && sent.first.Produce.Txn != "" && (!sent.visible || sent.repeats || sent.reopened)
 }
 
 // known returns an offset in [from, to) that some client read, or -1 if there is none.

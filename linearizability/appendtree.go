@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"slices"
 	"sort"
 
 	"github.com/moldau/moldau/linearizability/history"
@@ -145,6 +146,14 @@ func (t *appendTree) removed(b *batch, by int64) bool {
 		}
 	}
 	return false
+}
+
+// forksWhileOpen reports whether two leaders have continued a log while the record at an offset was not stable.
+func (t *appendTree) forksWhileOpen(offset int64) bool {
+	return slices.ContainsFunc(t.branches, func(b *branch) bool {
+		last := b.parent
+		return last != nil && last.Stable <= offset && offset < last.End && len(t.covering(last.End, never)) > 1
+	})
 }
 
 // uploaded returns the end of the records that were uploaded by the given time.

@@ -56,13 +56,18 @@ func (r *run) tombstoneExpired(p *partition, a *appended, by int64) bool {
 }
 
 // newer reports whether the final log has a newer record with the same key, or had a tombstone for
-// the key that may have expired. Otherwise the record is the newest for its key and must remain.
+// the key that may have expired, or a newer record that a fault may have removed. Otherwise
+// the record is the newest for its key and must remain.
 func (c *logOrder) newer(a *appended, offset int64) bool {
 	return c.maybeAborted(a) || slices.ContainsFunc(c.p.final.records, func(r history.Record) bool {
 		b := c.appends[r.Value]
 		return r.Key == a.sent.Key && r.Offset > offset && (b == nil || !c.aborted(b))
 	}) || slices.ContainsFunc(c.p.appends, func(b *appended) bool {
-		return b.sent.Key == a.sent.Key && (b == a || b.attempts > 0 && !c.aborted(b) && (b.offset < 0 || b.offset > offset)) && c.tombstoneExpired(c.p, b, c.h.End)
+		if b == a || b.sent.Key != a.sent.Key {
+			return b == a && c.tombstoneExpired(c.p, a, c.h.End)
+		}
+		supersedes := b.attempts > 0 && !c.aborted(b) && (b.offset < 0 || b.offset > offset)
+		return supersedes && (c.tombstoneExpired(c.p, b, c.h.End) || c.excused(c.p, c.p.committed(), b.first.Invoke, c.h.End))
 	})
 }
 
@@ -76,7 +81,7 @@ func (x *index) aborted(a *appended) bool {
 // maybeAborted reports whether a record belongs to a transaction that may have been aborted.
 // Compaction may remove such a record immediately.
 func (x *index) maybeAborted(a *appended) bool {
-	return a.first.Produce.Txn != "" && !x.mayCommit[a.first.Produce.Txn] && !a.visible
+	return a.reopened || a.first.Produce.Txn != "" && !x.mayCommit[a.first.Produce.Txn] && !a.visible
 }
 
 // revived checks that no older record of a key remains after the key's newest record, a tombstone,

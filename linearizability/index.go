@@ -64,6 +64,7 @@ type appended struct {
 	repeats  bool        // it may appear in the log more than once
 	position int         // index in its batch
 	visible  bool        // a read_committed read returned it, which proves a commit whose response was lost
+	reopened bool        // a fault may have removed the marker of its transaction, which an operator can then abort
 }
 
 // returned returns the time of the first acknowledgement, or never.
@@ -136,6 +137,7 @@ func newIndex(h *history.History) (*index, error) {
 		p.ends = x.logEnds(p)
 		p.policies = x.settings(p, "cleanup.policy")
 		x.markVisible(p)
+		x.markReopened(p)
 	}
 	return x, nil
 }
@@ -148,6 +150,16 @@ func (x *index) markVisible(p *partition) {
 				a.visible = true
 			}
 		}
+	}
+}
+
+// markReopened marks the records of a partition whose transactions may have lost their markers.
+func (x *index) markReopened(p *partition) {
+	if p.tree == nil || !x.excused(p, p.committed(), 0, x.h.End) {
+		return
+	}
+	for _, s := range x.locatedRecords(p) {
+		s.a.reopened = s.a.first.Produce.Txn != "" && p.tree.forksWhileOpen(s.offset) && x.excused(p, p.committed(), s.a.first.Invoke, x.h.End)
 	}
 }
 
