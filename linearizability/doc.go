@@ -201,7 +201,8 @@
 //
 //   - a record that is delivered to a request that started after its acknowledgement was confirmed;
 //   - a record that is delivered to a member while another member provably holds it;
-//   - a record below the group's start offset that is neither acknowledged nor at the delivery limit.
+//   - a record that is neither acknowledged nor at the delivery limit long after healing, or when
+//     the group's start offset has passed it.
 //
 // A delivery whose response was lost counts toward the limit. Each such fetch may therefore hide
 // one missing delivery. The checker deadlines requires that the group advances.

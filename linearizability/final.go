@@ -27,7 +27,7 @@ func newFinalLog(p *partition) finalLog {
 		if !op.Read.Final || op.Read.Committed {
 			continue
 		}
-		if len(f.reads) > 0 && f.reads[0].Node != op.Node {
+		if len(f.reads) > 0 && f.reads[0].Node != op.Node && op.Read.Position <= max(f.reads[0].Read.Position, op.Read.LogStart) {
 			f.reads = nil // the reads have started again
 		}
 		f.reads = append(f.reads, op)

@@ -27,7 +27,7 @@ type shareKey struct {
 //   - A delivered record was appended at that offset.
 //   - No record is delivered by a request that starts after its acceptance or rejection was confirmed.
 //   - No record is delivered to a second member while the first member holds it.
-//   - No record is lost: each record below the group's start offset was acknowledged or reached the delivery limit.
+//   - No record is lost: each is acknowledged or reaches the delivery limit, in time and before the group's start offset passes it.
 func checkShares(r *run) {
 	lives := map[shareKey]*shareLife{}
 	var keys []shareKey
@@ -53,9 +53,14 @@ func checkShares(r *run) {
 		r.shareRedelivery(key, lives[key])
 		r.shareHolders(key, lives[key])
 	}
+	drained := map[string]bool{}
 	for _, op := range r.ops {
 		if op.Kind == history.KindShareStart && op.OK() {
 			r.shareLosses(op, lives)
+		}
+		if op.Share != nil && op.Outcome != history.OutcomeFailed && !drained[op.Share.Group] {
+			drained[op.Share.Group] = true
+			r.shareDrained(op.Share.Group, op.Share.Limit, lives)
 		}
 	}
 }
@@ -145,8 +150,7 @@ func (r *run) shareFetchedAgain(fetch, ack *history.Op) bool {
 	})
 }
 
-// shareLosses checks that a group has completed each record below the start offset in a response. A
-// delivery whose response was lost counts toward the limit, so records may reach it unseen.
+// shareLosses checks that a group has completed each record below the start offset in a response.
 func (r *run) shareLosses(start *history.Op, lives map[shareKey]*shareLife) {
 	group, p := start.Share.Group, r.byKey[history.TopicPartition{Topic: start.Topic, Partition: start.Partition}]
 	if r.shareRewindPending(start, p) {
@@ -157,20 +161,24 @@ func (r *run) shareLosses(start *history.Op, lives map[shareKey]*shareLife) {
 		if a == nil || record.Offset >= start.Share.Start {
 			continue
 		}
-		life := cmp.Or(lives[shareKey{group, p, record.Value}], &shareLife{})
-		if slices.ContainsFunc(life.acks, func(s shareStep) bool { return s.Ack.Completes() }) {
-			continue
-		}
-		count, since := int16(0), a.first.Invoke
-		for _, f := range life.fetches {
-			if f.Count > count {
-				count, since = f.Count, f.op.Invoke
-			}
-		}
-		if int(count)+r.shareUnseen(group, p, since, start.Return) < int(start.Share.Limit) && r.everyLeaderHad(p, a, record.Offset) {
+		count, complete := r.shareProgress(shareKey{group, p, record.Value}, lives, start.Share.Limit, start.Return)
+		if !complete && r.everyLeaderHad(p, a, record.Offset) {
 			r.violation("share-lost", []*history.Op{a.first, start}, "group %s has passed offset %d of %s, which was never completed and delivered %d of %d times", group, record.Offset, p, count, start.Share.Limit)
 		}
 	}
+}
+
+// shareProgress returns the highest delivery count of a record, and whether it may be complete. A delivery
+// whose response was lost counts toward the limit, so the fetches that failed by the given time count too.
+func (r *run) shareProgress(key shareKey, lives map[shareKey]*shareLife, limit int16, by int64) (count int16, complete bool) {
+	life, since := cmp.Or(lives[key], &shareLife{}), r.appends[key.value].first.Invoke
+	for _, f := range life.fetches {
+		if f.Count > count {
+			count, since = f.Count, f.op.Invoke
+		}
+	}
+	acknowledged := slices.ContainsFunc(life.acks, func(s shareStep) bool { return s.Ack.Completes() })
+	return count, acknowledged || int(count)+r.shareUnseen(key.group, key.part, since, by) >= int(limit)
 }
 
 // shareRewindPending reports whether a start offset may describe records that an unclean election has

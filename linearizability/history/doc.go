@@ -11,7 +11,7 @@
 // A history is a JSON file with one object per line. Each object has exactly one member, whose name
 // is the type of the line:
 //
-//	{"header":{"format":"moldau-history","version":9,...}}   the first line
+//	{"header":{"format":"moldau-history","version":10,...}}   the first line
 //	{"topic":{...}}      a topic ID and its guarantees
 //	{"op":{...}}         one operation on one partition, register or group
 //	{"event":{...}}      a fault or a mark
@@ -54,5 +54,6 @@
 //  13. A durable-end operation uses the metadata of the leader that it names. That leader was
 //     queried for its in-sync replicas at Invoke or later.
 //  14. EventLog is optional, because only a simulator sees all appends. Without it, the checkers know no
-//     sizes, markers and uploads, and they skip the checks that need them.
+//     sizes, markers and uploads, and they accept any deletion by retention.bytes, any loss in an unclean
+//     election, and any stable offset in a read_committed lookup of a partition with transactions.
 package history

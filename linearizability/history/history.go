@@ -3,8 +3,11 @@ package history
 // Format and Version identify the file format in the first line of a history.
 const (
 	Format  = "moldau-history"
-	Version = 9
+	Version = 10
 )
+
+// versionMin is the oldest version that Load accepts. Later versions have only added members.
+const versionMin = 9
 
 // History is the record of one run.
 type History struct {

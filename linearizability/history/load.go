@@ -73,7 +73,7 @@ func (h *History) addLine(text []byte, number int64) (ended bool, err error) {
 	members := 0
 	if l.Header != nil {
 		members++
-		if l.Header.Format != Format || l.Header.Version != Version {
+		if l.Header.Format != Format || l.Header.Version < versionMin || l.Header.Version > Version {
 			return false, fmt.Errorf("format %q version %d is not supported: expected %q version %d", l.Header.Format, l.Header.Version, Format, Version)
 		}
 		h.Header = *l.Header
