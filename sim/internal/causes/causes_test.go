@@ -152,6 +152,8 @@ func (s *script) depose(leader int32) {
 	s.sample()
 	s.other.image = nil
 	s.wait(time.Minute)
+	s.Span("disk.slow", "n1", "data", s.now, s.now)
+	s.wait(recovery / 2)
 }
 
 // skipStates applies changes of t-0 between two samples. After a wait, n1 denies that it leads.
@@ -164,11 +166,12 @@ func (s *script) skipStates(changes int, wait time.Duration) {
 // failOpen stalls the disk of a host, and lets n1 log events about replicas of t. n1 then reports a storage error.
 func (s *script) failOpen(stalled string, events ...string) {
 	s.replicas[0].Close()
-	s.Span("disk.slow", stalled, "data", s.now, s.now)
 	for _, e := range events {
 		s.Trace("n1", "replica-"+e)
 	}
 	s.wait(time.Minute)
+	s.Span("disk.slow", stalled, "data", s.now, s.now)
+	s.wait(recovery / 2)
 	s.fetch(11, 10, kafka.ErrKafkaStorageError)
 }
 
@@ -345,6 +348,11 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 		},
 		"no-cause: same leader epoch on a stopped node": func(s *script, caused bool) {
 			s.depose(choose[int32](caused, 2, sameLeader))
+			s.produce(kafka.ErrInvalidTxnState)
+		},
+		"no-cause: replaced leader long after a fault": func(s *script, caused bool) {
+			s.depose(2)
+			s.wait(choose(caused, 0, recovery))
 			s.produce(kafka.ErrInvalidTxnState)
 		},
 		"no-cause: no skipped state":                 func(s *script, caused bool) { s.skipStates(choose(caused, 2, 1), settle/2) },

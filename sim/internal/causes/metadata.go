@@ -246,7 +246,13 @@ func notReplica(f *failure) bool {
 }
 
 // deposed holds if the partition has a later leader epoch than this node's replica had, or was deleted.
-func deposed(f *failure) bool { return f.deposedIn(f.incarnation(), f.exchange) }
+// Only a fault explains a node that does not learn of an election in time.
+func deposed(f *failure) bool {
+	of := f.incarnation()
+	earlier := of.in(f.newestAt(max(f.at-recovery, f.newest[0].at)))
+	overdue := earlier != nil && earlier.LeaderEpoch > f.epochAt(f.node, of, f.sent)
+	return f.deposedIn(of, f.exchange) && (!overdue || peersFailed(f))
+}
 
 func (c *checker) deposedIn(of part, x *exchange) bool {
 	epoch := c.epochAt(x.node, of, x.sent)

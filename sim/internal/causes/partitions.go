@@ -240,7 +240,7 @@ func changingDirectory(f *failure) bool {
 	})
 }
 
-// unopened holds if the node's process has stalled, has failed to create the replica, and has not created it since.
+// unopened holds if the node's process has recently stalled, has failed to create the replica, and has not created it since.
 func unopened(f *failure) bool {
 	started := f.latest("start", f.node, f.sent)
 	failed := f.latest("replica-not-opened", f.node, f.at, f.attributes())
@@ -248,7 +248,7 @@ func unopened(f *failure) bool {
 	if made == forever && f.hadState(f.node, f.part, f.sent, f.sent, func(state) bool { return true }) {
 		return false // a later assignment has created it
 	}
-	return failed > started && made > f.sent && f.affected(f.node, started, stalled)
+	return failed > started && made > f.sent && f.affected(f.node, max(started, f.sent-recovery), stalled)
 }
 
 // sessionUse returns the latest response of the node in the request's fetch session, or nil.

@@ -90,7 +90,11 @@ func (r *run) progress() error {
 }
 
 // converge waits until the groups have converged. The clients must stop immediately afterwards.
+// A run that has waited for the whole deadline gives no more time, so that endless rebalances are noticed.
 func (r *run) converge() error {
+	if r.plan.Settle {
+		return nil
+	}
 	for waited := time.Duration(0); waited < ProgressMax && !r.recorder.Converged(r.running()); waited += progressEvery {
 		r.world.Sleep(progressEvery, nil)
 		r.tend()
