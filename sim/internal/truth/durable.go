@@ -127,7 +127,8 @@ func (l *Ledger) CheckRecovered(claims []Claim, logs map[probe.Partition]Recover
 		}
 		log, found := logs[p.Partition]
 		headless := c.durable.end == 0 && log.Start > 0 // a new log, of which only a later segment survives
-		if log.Damaged && r.state.Synced && !r.closed && !headless {
+		emptied := log.End == 0 && r.mayHaveLost()      // the marks still describe the log that a fault has removed
+		if log.Damaged && r.state.Synced && !r.closed && !headless && !emptied {
 			p.violation("damaged-by-power-loss", "a power loss now would make n%d classify its log as damaged, with offsets %d to %d", r.Node, log.Start, log.End)
 		}
 		if !c.stable || !r.stable() || r.cuts != c.cuts {
