@@ -87,11 +87,8 @@ func (e *episode) garble(name string) {
 	for i := range noise {
 		noise[i] = byte(e.rand.Uint32())
 	}
-	half := append([]byte{}, raw[:len(raw)/2]...)
-	if strings.HasSuffix(name, "checkpoint") { // no checksum could expose a number that lost its last digits
-		half = half[:min(len(half), 3)]
-	}
-	e.replace(name, oneOf(e.rand, nil, []byte{}, half, noise))
+	kept := oneOf(e.rand, len(raw)/2, max(0, len(raw)-2)) // the latter shortens the last number of a checkpoint
+	e.replace(name, oneOf(e.rand, nil, []byte{}, append([]byte{}, raw[:kept]...), noise))
 }
 
 // recoverTwice recovers the damaged copy, appends to it, and recovers it again.
