@@ -2,6 +2,7 @@ package truth
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/moldau/moldau/sim/records"
@@ -33,7 +34,16 @@ type SavedLog struct {
 type commit struct {
 	prefix
 	serial int64 // of the latest batch of any partition
-	atMs   int64 // true time
+	atMs   int64 // true time, or math.MaxInt64 if a clock had been changed
+}
+
+// noteRise records a rise of the high watermark.
+func (p *partition) noteRise(hw prefix) {
+	c := commit{hw, p.ledger.serial, math.MaxInt64}
+	if len(p.ledger.jumps) == 0 {
+		c.atMs = p.ledger.cfg.NowMs()
+	}
+	p.rises = append(p.rises, c)
 }
 
 // CheckRestorePoint checks that each log of a restore point is a log that a leader had. Unless a log is stale, it must
@@ -94,10 +104,10 @@ func (p *partition) tipOf(log *SavedLog) (tip *batch, why string) {
 }
 
 // committedBefore returns the records that were committed before the batch with a serial number was appended, or
-// before a time. The time counts only if all clocks are true.
+// before a time.
 func (p *partition) committedBefore(serial, atMs int64) prefix {
 	for _, c := range slices.Backward(p.rises) {
-		if c.serial < serial || c.atMs < atMs && len(p.ledger.jumps) == 0 {
+		if c.serial < serial || c.atMs < atMs {
 			return c.prefix
 		}
 	}

@@ -39,6 +39,7 @@ func TestRestorePoints(t *testing.T) {
 				follower.append(t, 0)
 				follower.sync()
 				leader.commit()
+				l.ClockChanged(1) // excuses only later commits
 				leader.append(t, 0)
 				follower.enter(1, true)
 				follower.append(t, 1)

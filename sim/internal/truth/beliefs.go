@@ -102,7 +102,7 @@ func (p *partition) noteCommit(epoch int32, hw prefix) {
 	hw = p.retained(hw)
 	if epoch >= p.unclean && (hw.end > p.committed.end || hw.end == p.committed.end && hw.tip != nil) {
 		if p.ledger.cfg.NowMs != nil && hw.end > p.committed.end {
-			p.rises = append(p.rises, commit{hw, p.ledger.serial, p.ledger.cfg.NowMs()})
+			p.noteRise(hw)
 		}
 		p.committed = hw
 	}
