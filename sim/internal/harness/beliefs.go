@@ -16,11 +16,14 @@ import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/snapshots"
+	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
@@ -53,10 +56,12 @@ func (r *run) deleted(id [16]byte) bool {
 	return r.newestImage().Topic(id) == nil || slices.ContainsFunc(r.recorder.Topics(), func(t *workload.Topic) bool { return t.ID == id && t.Gone() })
 }
 
-// newSite returns the world of another cluster, which has its own ledger. It shares the run's network, and
+// newSite returns the world of another cluster, which has its own ledger and trials. It shares the run's network, and
 // is not in its history.
 func (r *run) newSite(name string) *world.World {
+	var trials *trial.Trials
 	ledger := truth.New(truth.Config{
+		Moment: func(node int32, kind string) { trials.Offer(node, kind) },
 		Report: r.falseBelief, Now: r.elapsed, ProducerEpochLast: math.MaxInt16 - 1, Expired: func(string) {}, Deleted: func([16]byte) bool { return false },
 	})
 	w := world.New(world.Config{
@@ -68,7 +73,17 @@ func (r *run) newSite(name string) *world.World {
 	w.Fabric, w.Marks = r.world.Fabric, r.world.Marks
 	w.Emitted = func(n *world.Node, e event.Event) { showEvent(ledger, n, e) }
 	w.WatchDisks(cleanings{ledger})
+	trials = r.newTrials(w, ledger, w.Streams().Stream("trials"), func(*world.Node) bool { return true })
+	metadata := snapshots.Watch(w, ledger.IsCorrupt, r.falseBelief)
+	r.wg.Go(func() { trials.Run(r.stop) })
 	r.wg.Go(func() { checkFilesWhile(w, ledger, r.stop) })
+	r.wg.Go(func() {
+		for w.Sleep(ScanEvery, r.stop) {
+			for _, n := range w.Nodes() {
+				metadata.CheckImage(n)
+			}
+		}
+	})
 	return w
 }
 
@@ -143,6 +158,8 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 		if errors.Is(e.Err, logdir.ErrOffline) { // directoryGone has found no copy of a new replica
 			r.partitionEvent(history.EventOffline, n.ID, PartitionKey{e.Topic, e.ID.Partition})
 		}
+	case recovery.LogCut:
+		r.doubts.cut.Store(ReplicaKey{n.ID, PartitionKey{e.Topic, e.Partition}}, true)
 	case shard.StrayReplica:
 		r.surveyor.noteStray(n, e)
 	case cleaner.CleaningWaits:

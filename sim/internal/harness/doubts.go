@@ -1,71 +1,83 @@
 package harness
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metarecord"
 )
 
-// doubts tracks the partitions whose log a node truncated at startup, and the partitions that had
-// no leader when a node later became ready. A replica that truncated its log may be missing
-// committed records, and so may a killed replica of an unsynced topic. Such a replica may lead only
-// if no other ISR member has more data. Establishing that requires the nodes that were left dead.
+// doubts holds the replicas whose log a node has truncated at startup, until they are in sync again. Such a
+// replica may be missing committed records, so it may lead only if no other member of the ISR or the ELR can have
+// more data. A killed replica of an unsynced topic leaves both sets.
 type doubts struct {
-	mu         sync.Mutex
-	cut        map[PartitionKey]bool
-	leaderless map[PartitionKey]bool
+	cut sync.Map // by ReplicaKey
 }
 
-func newDoubts() *doubts {
-	return &doubts{cut: map[PartitionKey]bool{}, leaderless: map[PartitionKey]bool{}}
-}
-
-// cutAt records that a node truncated its log of a partition.
-func (d *doubts) cutAt(topic string, partition int32) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.cut[PartitionKey{topic, partition}] = true
-}
-
-// withoutLeader records the partitions that had no leader when a node became ready.
-func (d *doubts) withoutLeader(topic string, partitions []int32) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, p := range partitions {
-		d.leaderless[PartitionKey{topic, p}] = true
-	}
-}
-
-// noteMarked treats the partitions that have no leader or a doubt mark as leaderless. They may wait
-// for the dead nodes, although no node has restarted to report that.
-func (d *doubts) noteMarked(img *metaimage.Image) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+// clear forgets the replicas that are in sync according to the metadata of their own node.
+func (d *doubts) clear(node int32, img *metaimage.Image) {
 	for name, t := range img.Topics() {
-		for _, p := range t.Partitions() {
-			if p.Leader == metaimage.NoLeader || len(p.Doubtful) > 0 {
-				d.leaderless[PartitionKey{name, p.ID}] = true
+		for index, p := range t.Partitions() {
+			if _, marked := markOf(p, node); p.InISR(node) && !marked {
+				d.cut.Delete(ReplicaKey{node, PartitionKey{name, index}})
 			}
 		}
 	}
 }
 
-// forget clears the set of leaderless partitions.
-func (d *doubts) forget() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	clear(d.leaderless)
+// awaitsDead reports whether a partition must wait for a dead node, which may have records that all living
+// members of the ISR and the ELR have lost.
+func (d *doubts) awaitsDead(key PartitionKey, p *metaimage.Partition, dead []int32, unsynced bool) bool {
+	var living []metarecord.DoubtfulReplica
+	members := slices.Concat(p.ISR, p.ELR)
+	for _, node := range members {
+		if slices.Contains(dead, node) {
+			continue
+		}
+		mark, marked := markOf(p, node)
+		if _, cut := d.cut.Load(ReplicaKey{node, key}); !marked || !cut {
+			return false
+		}
+		living = append(living, mark)
+	}
+	if len(living) == 0 {
+		return unsynced && len(dead) > 0
+	}
+	return slices.ContainsFunc(members, func(node int32) bool {
+		mark, marked := markOf(p, node)
+		return slices.Contains(dead, node) && (!marked || compareMarks(mark, slices.MaxFunc(living, compareMarks)) > 0)
+	})
 }
 
-// holdUp returns a partition that is waiting for the dead nodes, or false if there is none.
-// unsynced lists the topics whose records may exist only in memory.
-func (d *doubts) holdUp(unsynced map[string]bool) (held PartitionKey, any bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for f := range d.leaderless { //det:ok the least is taken
-		if (d.cut[f] || unsynced[f.Topic]) && (!any || f.Name() < held.Name()) {
-			held, any = f, true
+// markOf returns the log end with which the controller has marked a replica as doubtful.
+func markOf(p *metaimage.Partition, node int32) (mark metarecord.DoubtfulReplica, marked bool) {
+	i := slices.IndexFunc(p.Doubtful, func(m metarecord.DoubtfulReplica) bool { return m.BrokerID == node })
+	if i < 0 {
+		return mark, false
+	}
+	return p.Doubtful[i], true
+}
+
+func compareMarks(a, b metarecord.DoubtfulReplica) int {
+	return cmp.Or(cmp.Compare(a.LastEpoch, b.LastEpoch), cmp.Compare(a.End, b.End))
+}
+
+// heldUp returns a partition that must wait for the nodes that are left dead.
+func (r *run) heldUp() (key PartitionKey, found bool) {
+	var dead []int32
+	for _, n := range r.dead {
+		dead = append(dead, n.ID)
+	}
+	unsynced := r.unsynced()
+	for name, t := range r.newestImage().Topics() {
+		for index, p := range t.Partitions() {
+			key = PartitionKey{name, index}
+			if r.doubts.awaitsDead(key, p, dead, unsynced[name]) {
+				return key, true
+			}
 		}
 	}
-	return held, any
+	return PartitionKey{}, false
 }

@@ -33,6 +33,7 @@ func (r *run) scanMetadata() {
 		img := n.Image()
 		if img != nil {
 			r.states.Scan(n.ID, img)
+			r.doubts.clear(n.ID, img)
 		}
 	}
 }

@@ -230,12 +230,12 @@ func (r *run) build() (err error) {
 	r.promiseRecords()
 	r.setSchedule()
 	r.setBounds()
-	r.losses, r.leads, r.doubts = newLosses(), newLeadership(), newDoubts()
+	r.losses, r.leads, r.doubts = newLosses(), newLeadership(), &doubts{}
 	r.scanner, r.raft, r.states = workload.NewScanner(r.recorder), workload.NewRaftScanner(r.recorder), workload.NewStateScanner(r.recorder)
 	r.world = world.New(world.Config{
 		Timebase: r.meter, Streams: r.streams.Sub("world"), Trace: r.trace, Event: r.event, CopiesLostMax: r.plan.CopiesLostMax, Out: r.o.Without,
 		DiskStruck: r.onDiskFault, DirectoryGone: r.directoryGone, Elected: r.elected, Unsound: r.unsound, Leads: r.led, Controls: r.controls, Granted: r.granted,
-		LogCut: r.doubts.cutAt, Leaderless: r.doubts.withoutLeader, Observe: r.observeReplicas, DiskMarked: r.onDiskMark,
+		Observe: r.observeReplicas, DiskMarked: r.onDiskMark,
 	})
 	r.world.Fabric.SetNormal(r.plan.Net)
 	r.world.Marks.Spans = r.causes.Span

@@ -18,11 +18,9 @@ import (
 // it requests unclean elections for partitions without an intact replica. A leaderless partition
 // that has an intact replica is left to the cluster and to the liveness checker.
 func (r *run) heal() error {
-	r.doubts.forget()
 	r.dead = r.leaveDead()
 	r.restore()
-	r.doubts.noteMarked(r.newestImage())
-	if f, any := r.doubts.holdUp(r.unsynced()); any && len(r.dead) > 0 {
+	if f, found := r.heldUp(); found {
 		r.trace("run", "restarting the dead nodes, because the others may be missing records of "+f.Name())
 		if err := r.rejoin(); err != nil {
 			return err

@@ -1,10 +1,12 @@
 package harness
 
 import (
+	"math/rand/v2"
 	"slices"
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/sim/internal/trial"
+	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -25,13 +27,15 @@ func (r *run) attachTrials() {
 		r.countEvent(e.Kind())
 		pause(e)
 	}
+	r.trials = r.newTrials(r.world, r.ledger, r.streams.Stream("trials"), r.diskSound)
+}
+
+// newTrials returns the trial recoveries of a cluster, or nil if they are off.
+func (r *run) newTrials(w *world.World, ledger *truth.Ledger, draw *rand.Rand, sound func(*world.Node) bool) *trial.Trials {
 	if r.o.Checks.NoBeliefs || r.o.Checks.Trials == "none" {
-		return
+		return nil
 	}
-	r.trials = trial.New(trial.Config{
-		World: r.world, Ledger: r.ledger, Rand: r.streams.Stream("trials"), Now: r.watch.Latest, LogDir: r.recoveryOf,
-		Sound: r.diskSound, Report: r.falseBelief,
-	})
+	return trial.New(trial.Config{World: w, Ledger: ledger, Rand: draw, Now: r.watch.Latest, LogDir: r.recoveryOf, Sound: sound, Report: r.falseBelief})
 }
 
 // diskSound reports whether a node's disk has had no faults other than delays and missing space.
