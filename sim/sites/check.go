@@ -2,6 +2,7 @@ package sites
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -20,6 +21,7 @@ type partitionLog struct {
 	compacted          bool
 	// all holds the records by offset, and visible those that read_committed consumers get.
 	all, visible map[int64]*kgo.Record
+	markers      []*kgo.Record
 }
 
 // contents is the content of a site.
@@ -82,6 +84,10 @@ func (s *site) read(ctx context.Context) (*contents, error) {
 			if l.all, err = s.records(ctx, ref, l.start, l.end, false); err != nil {
 				return nil, err
 			}
+			l.markers, err = s.markers(ctx, ref, l.start, l.end)
+			if err != nil {
+				return nil, err
+			}
 			c.logs[ref.String()] = l
 		}
 	}
@@ -103,6 +109,25 @@ func (s *site) records(ctx context.Context, ref mirroring.Ref, from, to int64, c
 		all[r.Offset] = r
 	}
 	return all, nil
+}
+
+// markers returns the transaction markers of a partition between two offsets.
+func (s *site) markers(ctx context.Context, ref mirroring.Ref, from, to int64) (markers []*kgo.Record, err error) {
+	call := &mirroring.Call{Ref: ref}
+	for call.Offset = from; call.Offset < to; {
+		err = s.Retry(ctx, []*mirroring.Call{call}, func(calls []*mirroring.Call) { s.Fetch(ctx, calls, false) })
+		if err != nil {
+			return nil, err
+		}
+		opts := kgo.ProcessFetchPartitionOpts{Offset: call.Offset, KeepControlRecords: true}
+		got, next := kgo.ProcessFetchPartition(opts, call.Fetched, kgo.DefaultDecompressor(), nil)
+		if got.Err != nil || next <= call.Offset {
+			return nil, cmp.Or(got.Err, mirroring.ErrIncomplete)
+		}
+		call.Offset = next
+		markers = append(markers, slices.DeleteFunc(got.Records, func(r *kgo.Record) bool { return !r.Attrs.IsControl() })...)
+	}
+	return markers, nil
 }
 
 func equal(a, b *kgo.Record) bool {
@@ -136,9 +161,12 @@ func (c *contents) checkAcked(acked []*kgo.Record) error {
 	return nil
 }
 
-// hasRecordFrom ignores markers. A transaction without records can time out after the promotion.
-func (l *partitionLog) hasRecordFrom(offset int64) bool {
-	return slices.ContainsFunc(sorted(l.all), func(at int64) bool { return at >= offset })
+// isOpenAt reports whether r belongs to a transaction that has no marker below an offset. A failover at that
+// offset aborts it.
+func (l *partitionLog) isOpenAt(r *kgo.Record, offset int64) bool {
+	return r.Attrs.IsTransactional() && !slices.ContainsFunc(l.markers, func(marker *kgo.Record) bool {
+		return marker.ProducerID == r.ProducerID && r.Offset < marker.Offset && marker.Offset < offset
+	})
 }
 
 // checkPrefix returns an error unless each log of a promoted target is a prefix of its source up to its
@@ -149,7 +177,7 @@ func (c *contents) checkPrefix(source *contents, ends, deleted map[string]int64,
 		to, from, end, compacted := c.logs[name], source.logs[name], ends[name], c.logs[name].compacted
 		offset, committed := c.offsets[name]
 		switch want, ok := source.offsets[name]; {
-		case end > from.end || whole && from.hasRecordFrom(end):
+		case end > from.end || whole && end < from.end:
 			return fmt.Errorf("%s was promoted at offset %d, but its source ends at %d", name, end, from.end)
 		case to.stable < to.end:
 			return fmt.Errorf("%s has an open transaction at offset %d after its promotion", name, to.stable)
@@ -162,8 +190,7 @@ func (c *contents) checkPrefix(source *contents, ends, deleted map[string]int64,
 			a, b := to.all[offset], from.all[offset]
 			switch shown, wanted := to.visible[offset] != nil, from.visible[offset] != nil; {
 			case compacted && b == nil && (!shown || from.supersedes(a)):
-			case compacted && a == nil && (!wanted || from.supersedes(b)):
-			case compacted && a == nil && b.Attrs.IsTransactional() && to.end > end: // a failover may have aborted it
+			case compacted && a == nil && (!wanted || from.supersedes(b) || from.isOpenAt(b, end)):
 			case !equal(a, b):
 				return fmt.Errorf("%s differs from its source at offset %d", name, offset)
 			case shown && !wanted && offset < from.stable, whole && wanted && !shown:

@@ -4,6 +4,10 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/sim/records"
 )
 
 func TestMirrorMissesOnlyDeletedAndSupersededRecords(t *testing.T) {
@@ -27,6 +31,35 @@ func TestMirrorMissesOnlyDeletedAndSupersededRecords(t *testing.T) {
 		if (err == nil) != c.valid {
 			t.Errorf("%+v: %v", c, err)
 		}
+	}
+}
+
+func TestOnlyATransactionThatIsOpenAtAFailoverMayBeMissing(t *testing.T) {
+	raw, err := new(records.Writer).Write(&records.Batch{ProducerID: 7, Transactional: true, Records: []records.Record{{Key: []byte("k")}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	written, _, err := mirroring.Decode(&kmsg.FetchResponseTopicPartition{RecordBatches: raw}, "t", 0, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := map[int64]*kgo.Record{0: written[0]}
+	source := &partitionLog{stable: 2, end: 2, all: all, visible: all, markers: []*kgo.Record{{Offset: 1, ProducerID: 7}}}
+	target := &contents{logs: map[string]*partitionLog{"t-0": {stable: 3, end: 3, compacted: true}}}
+	for end, valid := range map[int64]bool{1: true, 2: false} {
+		err = target.checkPrefix(&contents{logs: map[string]*partitionLog{"t-0": source}}, map[string]int64{"t-0": end}, nil, false)
+		if (err == nil) != valid {
+			t.Errorf("a failover at offset %d: %v", end, err)
+		}
+	}
+}
+
+func TestAPromotionOmitsNoMarker(t *testing.T) {
+	site := func(end int64) *contents {
+		return &contents{logs: map[string]*partitionLog{"t-0": {stable: end, end: end}}}
+	}
+	if site(1).checkPrefix(site(2), map[string]int64{"t-0": 1}, nil, true) == nil {
+		t.Error("the source may be longer than the promoted log")
 	}
 }
 

@@ -154,6 +154,10 @@ func (o *Operator) cutOver(from, to *site, failover bool, mirrors []*world.Host,
 		w.stop()
 		calm()
 		o.Clock.Sleep(2*requestWait, nil) // the writers' last requests may still arrive
+		err = o.retry("wait for the open transactions", from.checkIdle)
+		if err != nil {
+			return nil, err
+		}
 	}
 	o.trace("promoting site %s, failover %t", to.name, failover)
 	ends = map[string]int64{}

@@ -34,7 +34,7 @@ func (o *Operator) promoteStandby(from, to *site) error {
 		if _, err := to.describe(ctx); err != nil {
 			return err
 		}
-		return from.checkStable(ctx)
+		return from.checkIdle(ctx)
 	}); err != nil {
 		return err
 	}
@@ -57,11 +57,21 @@ func (o *Operator) promoteStandby(from, to *site) error {
 	return target.checkPrefix(source, ends, nil, true)
 }
 
-// checkStable returns an error if a transaction is open.
-func (s *site) checkStable(ctx context.Context) error {
+// checkIdle returns an error if a transaction is open in a mirrored topic. Only its coordinator knows
+// a transaction without records.
+func (s *site) checkIdle(ctx context.Context) error {
 	topics, err := s.describe(ctx)
 	if err != nil {
 		return err
+	}
+	transactions, err := s.Admin().DescribeTransactions(ctx)
+	if err != nil {
+		return err
+	}
+	for _, x := range transactions.Sorted() {
+		if x.Err != nil || slices.ContainsFunc(topics, func(t *mirroring.Topic) bool { return len(x.Topics[t.Name]) > 0 }) {
+			return errors.Join(fmt.Errorf("the transaction of %s may be open", x.TxnID), x.Err)
+		}
 	}
 	stable, err := s.Offsets(ctx, topics, mirroring.LastStable())
 	if err != nil {
