@@ -17,7 +17,7 @@ import (
 func (r *run) crossCheck(p *partition) {
 	ops := p.showing()
 	f := &p.final
-	if !f.complete || p.topic.Sparse || len(ops) > r.options.CrossCheckOpsMax || len(p.deletes) > 0 || f.start > 0 || p.deletedAt < never {
+	if !f.complete || p.topic.Sparse || len(ops) > r.options.CrossCheckOpsMax || len(p.deletes) > 0 || f.start > 0 || p.unobserved(r.h.End) {
 		return
 	}
 	for _, event := range r.events {

@@ -7,11 +7,14 @@ import (
 	"github.com/moldau/moldau/linearizability/history"
 )
 
+// optionalEvents are the kinds of events that a run declares although they need not occur.
+var optionalEvents = []history.EventKind{history.EventTxnTimedOut, history.EventShareSkipped}
+
 // missing describes the events and operations that the run declared but did not record. A checker
 // without input would pass trivially.
 func (x *index) missing() (texts []string) {
 	for _, e := range x.events {
-		if e.Kind != history.EventPromised || e.Name == string(history.EventTxnTimedOut) { // a run need not have a timeout
+		if e.Kind != history.EventPromised || slices.Contains(optionalEvents, history.EventKind(e.Name)) {
 			continue
 		}
 		clients := e.Clients

@@ -176,9 +176,9 @@
 //   - with durability "sync", members that a power loss would leave with fewer records than their
 //     leader has exposed as committed.
 //
-// A replica counts as a member as soon as its leader asks the controller to add it. Elections,
-// drops and truncations are checked only between consecutive metadata states, so changes that come
-// and go between two observations are missed.
+// A replica counts as a member as soon as its leader asks the controller to add it. The checks
+// of elections, drops and truncations need consecutive states, so a run records every state of the
+// metadata log.
 //
 // # transactions
 //
@@ -203,6 +203,9 @@
 //   - a record that is delivered to a member while another member provably holds it;
 //   - a record that is neither acknowledged nor at the delivery limit long after healing, or when
 //     the group's start offset has passed it.
+//
+// An acknowledgement of a deleted record needs no lock. If the history declares
+// history.EventShareSkipped, the group must have skipped that record.
 //
 // A delivery whose response was lost counts toward the limit. Each such fetch may therefore hide
 // one missing delivery. The checker deadlines requires that the group advances.

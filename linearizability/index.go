@@ -270,7 +270,7 @@ func ackedOffset(op *history.Op, i int) int64 {
 // excused reports whether a fault that voids the guarantee e affected the partition between two
 // times.
 func (x *index) excused(p *partition, e Expectation, from, to int64) bool {
-	if !e.Kept || p.deletedAt <= to {
+	if !e.Kept || p.unobserved(to) {
 		return true
 	}
 	for n, event := range x.events {
@@ -287,6 +287,10 @@ func (x *index) excused(p *partition, e Expectation, from, to int64) bool {
 	}
 	return false
 }
+
+// unobserved reports whether the history may lack the faults of a partition by the given time. A history
+// without an EventLog need not follow a topic after the first request to delete it.
+func (p *partition) unobserved(by int64) bool { return p.tree == nil && p.deletedAt <= by }
 
 // emptiesLeaderCache reports whether an event is a power loss of the leader, and the guarantee depends
 // on the leader alone. The same node may be elected again, so no change of leader shows the loss.

@@ -10,12 +10,15 @@ import (
 // checkFinal checks all observations against the final log.
 func (c *logOrder) checkFinal() {
 	f := &c.p.final
-	if c.p.deletedAt < never {
+	if c.p.unobserved(c.h.End) {
 		return
 	}
 	c.epochsRise(f.records, func(i int) *history.Op { return f.from[i] })
 	for _, op := range c.p.scans {
 		c.epochsRise(op.Read.Records, func(int) *history.Op { return op })
+	}
+	if c.p.deletedAt < never && len(f.reads) == 0 {
+		return // the topic no longer exists
 	}
 	if !f.complete {
 		if c.excused(c.p, c.p.committed(), c.h.End, c.h.End) {

@@ -152,6 +152,7 @@ func (s *script) event(a args, kind history.EventKind) {
 	} else if a.has("part") {
 		e.Topic, e.Partition = "id-t", int32(a.num("part", 0))
 	}
+	e.Offset = a.num("offset", 0)
 	if kind == history.EventProducer || kind == history.EventTxnTimedOut {
 		e.Producer = &history.Producer{ID: a.num("pid", -1), Epoch: int16(a.num("epoch", 0))}
 	}

@@ -113,7 +113,7 @@ func (r *run) broughtBack(key shareKey, ack, fetch shareStep) bool {
 func (r *run) shareHolders(key shareKey, life *shareLife) {
 	for _, a := range life.acks {
 		own := slices.IndexFunc(life.fetches, func(f shareStep) bool { return f.op.ID == a.Fetch })
-		if !a.op.OK() || own < 0 || life.mayBeComplete(a) || key.part.mayBeDeleted(a) {
+		if !a.op.OK() || own < 0 || life.mayBeComplete(a) || key.part.mayBeDeleted(a) && r.skipped(key, a) {
 			continue
 		}
 		from := life.fetches[own].op
@@ -139,6 +139,14 @@ func (p *partition) mayBeDeleted(a shareStep) bool {
 	return p.final.start > a.Offset && !slices.ContainsFunc(p.all(), func(op *history.Op) bool {
 		start := logStart(op)
 		return op.Invoke >= a.op.Return && start != history.Unknown && start <= a.Offset
+	})
+}
+
+// skipped reports whether the group had given up a deleted record before its acknowledgement returned. That
+// is always possible in a history that does not declare such events.
+func (r *run) skipped(key shareKey, a shareStep) bool {
+	return !r.declared(history.EventShareSkipped) || slices.ContainsFunc(r.events, func(e *history.Event) bool {
+		return e.Kind == history.EventShareSkipped && e.Name == key.group && affects(e, key.part) && e.Offset > a.Offset && e.At <= a.op.Return
 	})
 }
 

@@ -155,6 +155,8 @@ const (
 	EventUnjustified EventKind = "unjustified"
 	// EventTxnTimedOut means that the coordinator Node has aborted the transaction of Producer after its timeout.
 	EventTxnTimedOut EventKind = "txn-timed-out"
+	// EventShareSkipped means that the share group Name has given up the records below Offset, because they were deleted.
+	EventShareSkipped EventKind = "share-skipped"
 	// EventIDExpired means that a coordinator has removed the idle transactional ID Name.
 	EventIDExpired EventKind = "id-expired"
 	// EventLog describes, in Log, what the leaders of the partition have appended during the whole run.
@@ -185,6 +187,7 @@ type Event struct {
 	Partition  int32      `json:"partition"`
 	Name       string     `json:"name,omitzero"`
 	SkewMs     int64      `json:"skewMs,omitzero"`
+	Offset     int64      `json:"offset,omitzero"`
 	Clients    []string   `json:"clients,omitempty"`
 	DeadlineNs int64      `json:"deadlineNs,omitzero"`
 	Left       []Leftover `json:"left,omitempty"`

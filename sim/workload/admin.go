@@ -204,6 +204,9 @@ func (d *admin) churn() {
 	case d.env.IsCalm() && !d.living.Gone():
 	default:
 		if deleteTopic(d.fetcher.Client, d.living) {
+			if d.living.Gone() { // otherwise the checkers report that the topic was lost
+				actor.Resolve(d.living, false)
+			}
 			d.living, d.at = nil, nil
 		}
 	}

@@ -47,10 +47,19 @@ type Topic struct {
 
 	mu         sync.Mutex
 	partitions int32
-	gone       bool // a deletion is in progress or may have happened
-	perhaps    bool // a deletion may have happened
+	life       life
 	moves      map[int32]moves
 }
+
+// life is what the clients know about the existence of a topic.
+type life uint8
+
+const (
+	living       life = iota
+	deleting          // the first deletion that may succeed is in progress
+	maybeDeleted      // a deletion has an unknown outcome
+	deleted
+)
 
 // Text returns the topic ID in the format of the history.
 func (t *Topic) Text() string { return hex.EncodeToString(t.ID[:]) }
@@ -73,22 +82,43 @@ func (t *Topic) learn(partitions int32) {
 func (t *Topic) Gone() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.gone
+	return t.life != living
+}
+
+// MayExist reports whether no deletion of the topic has been confirmed.
+func MayExist(t *Topic) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.life != deleted
+}
+
+// Resolve records whether a topic still exists after the last request to delete it has had its effect.
+func Resolve(t *Topic, exists bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.life = deleted
+	if exists {
+		t.life = living
+	}
 }
 
 // Deleting records that a deletion was requested.
 func (t *Topic) Deleting() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.gone = true
+	t.life = max(t.life, deleting)
 }
 
 // Deleted records the outcome of a deletion. The topic still exists if every deletion failed.
 func (t *Topic) Deleted(outcome history.Outcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.perhaps = t.perhaps || outcome != history.OutcomeFailed
-	t.gone = t.perhaps
+	switch {
+	case outcome != history.OutcomeFailed:
+		t.life = max(t.life, maybeDeleted)
+	case t.life == deleting:
+		t.life = living
+	}
 }
 
 // declared returns the topic's declaration for the history.

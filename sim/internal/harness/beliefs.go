@@ -3,6 +3,7 @@ package harness
 import (
 	"cmp"
 	"errors"
+	"log/slog"
 	"math"
 	"path"
 	"slices"
@@ -149,6 +150,7 @@ func showEvent(ledger *truth.Ledger, n *world.Node, e event.Event) {
 // checkEvent passes an event of a node to the checkers.
 func (r *run) checkEvent(n *world.Node, e event.Event) {
 	showEvent(r.ledger, n, e)
+	r.noteShareSkip(n, e)
 	switch e := e.(type) {
 	case group.GroupDeleted:
 		if strings.HasSuffix(e.Reason, "has no offsets") { // clients record their own deletions
@@ -166,6 +168,21 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 		r.surveyor.retries.Store(ReplicaKey{n.ID, PartitionKey{e.Topic, e.Partition}}, e.RetryIn)
 	case cleaner.LogCleaned:
 		r.surveyor.retries.Delete(ReplicaKey{n.ID, PartitionKey{e.Topic, e.Partition}})
+	}
+}
+
+// noteShareSkip informs the checkers if a share group has given up deleted records.
+func (r *run) noteShareSkip(n *world.Node, e event.Event) {
+	if e.Kind() != "share-records-skipped" {
+		return
+	}
+	attrs := map[string]slog.Value{}
+	for _, a := range e.Attrs() {
+		attrs[a.Key] = a.Value
+	}
+	if strings.Contains(attrs["reason"].String(), "deleted") {
+		skip := history.Event{Kind: history.EventShareSkipped, Node: n.ID, Name: attrs["group"].String(), Offset: attrs["next"].Int64()}
+		r.recordPartitionEvent(skip, partitionOf(e))
 	}
 }
 

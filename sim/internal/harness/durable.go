@@ -32,17 +32,25 @@ func (r *run) scanMetadata() {
 	for _, n := range r.world.Nodes() {
 		img := n.Image()
 		if img != nil {
-			r.states.Scan(n.ID, img)
+			r.scanStates(n, img)
 			r.doubts.clear(n.ID, img)
 		}
 	}
 }
 
-// granted records the partition state that a new leader sees, because it may change before the next
-// poll.
+// scanStates records all partition states of the metadata log up to a node's image.
+func (r *run) scanStates(n *world.Node, img *metaimage.Image) {
+	for _, step := range append(r.metadata.Between(r.scanned.Load(), img), img) {
+		r.states.Scan(n.ID, step)
+	}
+	r.scanned.Store(max(r.scanned.Load(), img.Offset()))
+}
+
+// granted records the partition states up to the one that a new leader sees, before that leader acts.
 func (r *run) granted(n *world.Node, img *metaimage.Image, topic string, partition int32) {
 	r.keys.Learn(img)
 	if img != nil && len(r.world.Nodes()) > 1 {
+		r.scanStates(n, img)
 		r.states.Look(n.ID, img, topic, partition)
 	}
 }

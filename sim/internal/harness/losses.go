@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -379,10 +380,10 @@ func (r *run) recordPartitionEvent(e history.Event, f PartitionKey) {
 	}
 }
 
-// topicsOf returns the existing topics with the given name.
+// topicsOf returns the topics with the given name that may exist.
 func (r *run) topicsOf(name string) (list []*workload.Topic) {
 	for _, t := range r.recorder.Topics() {
-		if t.Spec.Name == name && !t.Gone() {
+		if t.Spec.Name == name && actor.MayExist(t) {
 			list = append(list, t)
 		}
 	}

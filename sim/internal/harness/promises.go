@@ -10,6 +10,7 @@ import (
 func (r *run) promiseRecords() {
 	r.promises(string(history.EventHealed), history.Unknown)
 	r.promises(string(history.EventTxnTimedOut), history.Unknown)
+	r.promises(string(history.EventShareSkipped), history.Unknown)
 	if len(r.plan.Nodes) > 1 {
 		r.promises(string(history.KindRaftLog), history.Unknown) // a snapshot may have replaced all entries on one node
 		r.promises(string(history.KindPartitionState), history.Unknown)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/clock/simclock"
@@ -132,6 +133,7 @@ type run struct {
 	scanner  *workload.Scanner
 	raft     *workload.RaftScanner
 	states   *workload.StateScanner
+	scanned  atomic.Int64    // the offset of the metadata log up to which states has all states
 	tiers    *tierAudit      // nil without a store
 	strays   map[string]bool // directories of former replicas at the end, by host and path
 	topics   []*workload.Topic

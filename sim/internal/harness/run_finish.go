@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/causes"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
@@ -45,10 +46,16 @@ func (r *run) rest() error {
 	return r.checkChanges()
 }
 
-// checkChanges checks that the metadata has all confirmed changes. The clients must have stopped quietFor ago.
+// checkChanges checks that the metadata has all confirmed changes, and resolves the deletions of topics with
+// an unknown outcome. The clients must have stopped quietFor ago.
 func (r *run) checkChanges() error {
 	if c := r.plan.Generated; c != nil && c.Has("quotas") {
 		r.world.Sleep(causes.UnmutedAfter-quietFor, nil) // abandoned requests must precede the final reads
+	}
+	for _, t := range r.recorder.Topics() {
+		if t.Gone() && actor.MayExist(t) {
+			actor.Resolve(t, r.newestImage().Topic(t.ID) != nil)
+		}
 	}
 	for _, e := range r.expected {
 		if !e.holds(r.newestImage()) {
@@ -89,6 +96,9 @@ func (r *run) finish() error {
 	}
 	if err := r.stopAll(); err != nil {
 		return broken("clean stop: %w", err)
+	}
+	if homes != nil {
+		r.scanMetadata()
 	}
 	r.trials.Finish(r.keptIndexes)
 	if homes != nil {

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
@@ -50,9 +51,16 @@ type entry struct {
 	// parents holds the batches that have preceded it on any node. A node that has installed a snapshot may have a
 	// wrong one. The majorities that commit two batches overlap, so a committed batch has its true parent too.
 	parents []*entry
-	// images holds the metadata after the batch, for each path from offset 0. It is valid if replayed is set.
-	images   []*metaimage.Image
+	// paths holds the paths from offset 0 that end with the batch. It is valid if replayed is set.
+	paths    []*replayed
 	replayed bool
+}
+
+// replayed is the metadata after a sequence of batches.
+type replayed struct {
+	img    *metaimage.Image
+	last   *entry    // nil for the empty sequence
+	before *replayed // the sequence without last
 }
 
 // NewLog returns an empty Log.
@@ -106,25 +114,60 @@ func (l *Log) add(node int32, term uint64, data []byte) {
 }
 
 // replay returns the possible metadata after a committed batch.
-func (e *entry) replay() []*metaimage.Image {
+func (e *entry) replay() []*replayed {
 	if e.replayed {
-		return e.images
+		return e.paths
 	}
-	var before []*metaimage.Image
+	var before []*replayed
 	if e.BaseOffset == 0 {
-		before = append(before, metaimage.New(""))
+		before = append(before, &replayed{img: metaimage.New("")})
 	}
 	for _, parent := range e.parents {
 		before = append(before, parent.replay()...)
 	}
-	for _, img := range before {
-		after, _, err := img.Apply(e.Records, e.BaseOffset, e.Epoch)
+	for _, p := range before {
+		after, _, err := p.img.Apply(e.Records, e.BaseOffset, e.Epoch)
 		if err == nil { // otherwise the path is not the committed one
-			e.images = append(e.images, after)
+			e.paths = append(e.paths, &replayed{after, e, p})
 		}
 	}
 	e.replayed = true
-	return e.images
+	return e.paths
+}
+
+// steps returns the metadata after the last batch. If that batch changes a partition more than once, it
+// returns the metadata after each record.
+func (p *replayed) steps() (list []*metaimage.Image) {
+	img := p.before.img
+	repeats := slices.ContainsFunc(p.img.Since(img).Partitions, func(id kafka.TopicPartition) bool {
+		return img.Partition(id) != nil && p.img.Partition(id).PartitionEpoch > img.Partition(id).PartitionEpoch+1
+	})
+	if !repeats {
+		return []*metaimage.Image{p.img}
+	}
+	for i := range p.last.Records {
+		img, _, _ = img.Apply(p.last.Records[i:i+1], img.Offset()+1, p.last.Epoch) // the whole batch was valid
+		list = append(list, img)
+	}
+	return list
+}
+
+// Between returns the metadata at the steps of the log that follow an offset and lead to an image, in order.
+func (l *Log) Between(offset int64, img *metaimage.Image) (list []*metaimage.Image) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var paths []*replayed
+	for _, e := range l.entries[raftmeta.SnapshotID{EndOffset: img.Offset() + 1, Epoch: img.Epoch()}] {
+		paths = append(paths, e.replay()...)
+	}
+	i := slices.IndexFunc(paths, func(p *replayed) bool { return len(paths) == 1 || compare(img, p.img) == nil })
+	if i < 0 {
+		return nil // Check reports this
+	}
+	for p := paths[i]; p.last != nil && p.img.Offset() > offset; p = p.before {
+		list = append(p.steps(), list...)
+	}
+	return list
 }
 
 // CheckFile returns an error unless a checkpoint file has the metadata at the position in its name.
@@ -148,7 +191,7 @@ func (l *Log) Check(img *metaimage.Image) error {
 	err := fmt.Errorf("no metadata log that starts at offset 0 has a batch that ends with offset %d in epoch %d", img.Offset(), img.Epoch())
 	for _, e := range l.entries[raftmeta.SnapshotID{EndOffset: img.Offset() + 1, Epoch: img.Epoch()}] {
 		for _, want := range e.replay() {
-			err = compare(img, want)
+			err = compare(img, want.img)
 			if err == nil {
 				return nil
 			}

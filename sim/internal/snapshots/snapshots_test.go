@@ -45,9 +45,14 @@ func TestImagesMatchTheCommittedLog(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		err := l.Check(loader.Image(c.offset, 3))
+		img := loader.Image(c.offset, 3)
+		err := l.Check(img)
 		if (err == nil) != c.valid {
 			t.Errorf("%s: %v", name, err)
+		}
+		steps := l.Between(-1, img)
+		if c.valid && (len(steps) != 2 || steps[0].Epoch() != 1) {
+			t.Errorf("%s: the %d steps are not those of the committed log", name, len(steps))
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
@@ -70,6 +71,14 @@ func (w *Watcher) CheckImage(n *world.Node) {
 	if err != nil {
 		w.report("wrong-metadata", fmt.Sprintf("the metadata of %s is wrong: %v", n.Host, err))
 	}
+}
+
+// Between is like Log.Between.
+func (w *Watcher) Between(offset int64, img *metaimage.Image) []*metaimage.Image {
+	if w == nil || img.Offset() <= offset {
+		return nil
+	}
+	return w.log.Between(offset, img)
 }
 
 // Checks adds to counts how many snapshots and images were compared.
