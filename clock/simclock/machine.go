@@ -113,6 +113,13 @@ func (m *Machine) Error() time.Duration {
 	return m.local() + m.offset - m.base.Now().Sub(m.origin)
 }
 
+// Rate returns the drift in parts per million, and the resolution.
+func (m *Machine) Rate() (ppm int, resolution time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return int(m.ppm), m.resolution
+}
+
 // local returns the host's exact monotonic time. The caller must hold mu.
 func (m *Machine) local() time.Duration {
 	passed := m.base.Now().Sub(m.origin) - m.trueFrom

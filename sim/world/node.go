@@ -248,7 +248,7 @@ func (n *Node) Start() error {
 	}
 	b, err := broker.New(broker.Config{
 		MasterKey: master, Store: store, Security: &broker.Security{TokenWithGroups: readToken}, Schemas: n.cfg.Schemas,
-		Settings: set, FS: n.Disk.Mount(p.fence), Network: n.world.Fabric.Join(n.Host, p.fence), Clock: clk,
+		Settings: set, FS: n.Disk.Mount(p.fence), Network: network{n.world.Fabric.Join(n.Host, p.fence), n, p}, Clock: clk,
 		Entropy: simclock.NewEntropy(p.fence, n.streams.Stream("entropy/"+strconv.Itoa(p.number))),
 		Events:  sink{n, p}, Shards: max(n.cfg.Shards, 1), Tuning: tuning,
 	})
@@ -413,6 +413,8 @@ func (n *Node) SetClock(change func(*simclock.Machine)) {
 	n.reportClock()
 	change(n.clock)
 	n.reportClock()
+	ppm, resolution := n.clock.Rate()
+	n.world.Trace(n.Host, fmt.Sprintf("clock drift-ppm=%d resolution-ns=%d", ppm, resolution))
 }
 
 func (n *Node) reportClock() {

@@ -29,6 +29,7 @@ type script struct {
 	conn      *Conn
 	replicas  []probe.Observer // of t-0, the groups' log and the transactions' log
 	producers []probe.Producer
+	groups    map[string]probe.Group
 }
 
 // peer is a node with its own metadata. It has stopped if the image is nil.
@@ -36,13 +37,16 @@ type peer struct{ image *metaimage.Image }
 
 func (p peer) Image() *metaimage.Image       { return p.image }
 func (p peer) Properties() []config.Property { return nil }
+func (p peer) Static() config.Map            { return nil }
 
-func (s *script) Now() time.Time                { return s.now }
-func (s *script) Latest() time.Time             { return s.now }
-func (s *script) Image() *metaimage.Image       { return s.image }
-func (s *script) Properties() []config.Property { return nil }
-func (s *script) Producers() []probe.Producer   { return s.producers }
-func (s *script) wait(d time.Duration)          { s.now = s.now.Add(d) }
+func (s *script) Now() time.Time                 { return s.now }
+func (s *script) Latest() time.Time              { return s.now }
+func (s *script) Image() *metaimage.Image        { return s.image }
+func (s *script) Properties() []config.Property  { return nil }
+func (s *script) Static() config.Map             { return nil }
+func (s *script) Coordinator() probe.Coordinator { return probe.Coordinator{Groups: s.groups} }
+func (s *script) Producers() []probe.Producer    { return s.producers }
+func (s *script) wait(d time.Duration)           { s.now = s.now.Add(d) }
 
 var topicID = kafka.UUID{1}
 
@@ -206,12 +210,52 @@ func (s *script) acknowledge(between func(), code kafka.ErrorCode) {
 	respond(kmsg.ShareFetchResponseTopicPartition{AcknowledgeErrorCode: int16(code)})
 }
 
-// exit fails a disk call of a host. n1 then refuses a connection, and exits after a wait.
-func (s *script) exit(failed string, wait time.Duration) {
+// exit fails a disk call of a host, and closes the listener of a host. n1 then refuses a connection, and exits after a wait.
+func (s *script) exit(failed, closed string, wait time.Duration) {
 	s.Trace("fault", "disk.readerror "+failed+":data/__cluster_metadata-0/moldau.raft.1")
+	s.Trace(closed, "client-listener-closed")
 	s.Dial("c1", "n1:9092").End(Unreachable)
 	s.wait(wait)
 	s.Trace("n1", "end of process 1: exit")
+}
+
+// expire lets a member join. After a wait, n1 does not know it.
+func (s *script) expire(wait time.Duration) {
+	s.heartbeat("m", 0, kafka.ErrNone)
+	s.wait(wait)
+	s.heartbeat("m", 5, kafka.ErrUnknownMemberID)
+}
+
+// join lets a JoinGroup request time out. Its coordinator first starts a rebalance, and then does something.
+func (s *script) join(then func(req kmsg.Request)) {
+	req := &kmsg.JoinGroupRequest{Group: "g"}
+	s.exchange(req, &kmsg.JoinGroupResponse{})
+	s.conn.Request(0, req)
+	s.replicas[1].Handling(req)
+	s.Trace("n1", "group-rebalance-started group=g")
+	then(req)
+	s.wait(3 * time.Second)
+	s.conn.End(TimedOut)
+}
+
+// reject lets the coordinator handle a request while it has a member in a group.
+func (s *script) reject(group string, m probe.Member, req kmsg.Request, resp kmsg.Response) {
+	s.groups = map[string]probe.Group{group: {Members: map[string]probe.Member{"m": m}}}
+	s.conn.Request(0, req)
+	s.replicas[1].Handling(req)
+	s.conn.Response(0, resp)
+}
+
+// avoid breaks a link, after which a host logs events. Six seconds later, an election of n1 fails.
+func (s *script) avoid(host string, events ...string) {
+	s.Span("net.partition", "n1", "n2", s.now, s.now)
+	s.Trace("n2", "peer-unreachable broker=1")
+	for _, e := range events {
+		s.Trace(host, e)
+	}
+	s.wait(6 * time.Second)
+	partitions := []kmsg.ElectLeadersResponseTopicPartition{{ErrorCode: int16(kafka.ErrPreferredLeaderNotAvailable)}}
+	s.exchange(&kmsg.ElectLeadersRequest{}, &kmsg.ElectLeadersResponse{Topics: []kmsg.ElectLeadersResponseTopic{{Topic: "t", Partitions: partitions}}})
 }
 
 // search times out after a wait in the object store, whose searches may take two seconds.
@@ -330,8 +374,8 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 		},
 		"no-cause: lock of a node that exits later": func(s *script, caused bool) {
 			s.Trace("fault", "disk.syncerror n1:data/moldau.journal-0002")
+			s.Trace(choose(caused, "n1", "n2"), "client-listener-closed")
 			s.exchange(&kmsg.ShareAcknowledgeRequest{Version: 1}, &kmsg.ShareAcknowledgeResponse{ErrorCode: int16(kafka.ErrInvalidRecordState)})
-			s.wait(choose(caused, time.Second, time.Minute))
 			s.Trace("n1", "end of process 1: exit")
 		},
 		"no-cause: kill of another node": func(s *script, caused bool) {
@@ -386,8 +430,50 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 		"no-rule: another error for an operator's marker": func(s *script, caused bool) {
 			s.writeMarker("aborts", choose(caused, kafka.ErrTransactionCoordinatorFenced, kafka.ErrCorruptMessage))
 		},
-		"no-cause: exit without a failed disk":  func(s *script, caused bool) { s.exit(choose(caused, "n1", "n2"), time.Second) },
-		"no-cause: failed disk without an exit": func(s *script, caused bool) { s.exit("n1", choose(caused, recovery-settle, recovery+settle)) },
+		"no-cause: exit without a failed disk":  func(s *script, caused bool) { s.exit(choose(caused, "n1", "n2"), "n1", 0) },
+		"no-cause: failed disk without an exit": func(s *script, caused bool) { s.exit("n1", "n1", choose(caused, recovery-settle, recovery+settle)) },
+		"no-cause: refusal by an open listener": func(s *script, caused bool) { s.exit("n1", choose(caused, "n1", "n2"), 0) },
+		"no-cause: avoidance of another broker": func(s *script, caused bool) { s.avoid(choose(caused, "n1", "n2"), "broker-avoided") },
+		"no-cause: avoidance that has ended": func(s *script, caused bool) {
+			s.avoid("n1", "broker-avoided", choose(caused, "", "broker-avoidance-ended"))
+		},
+		"no-cause: session that ends just too early": func(s *script, caused bool) {
+			s.expire(choose[time.Duration](caused, 45_000, 44_990) * time.Millisecond)
+		},
+		"no-cause: fast clock of another node": func(s *script, caused bool) {
+			s.Trace(choose(caused, "n1", "n2"), "clock drift-ppm=100000 resolution-ns=0")
+			s.expire(41 * time.Second)
+		},
+		"no-cause: clock that is no longer coarse": func(s *script, caused bool) {
+			s.Trace("n1", "clock drift-ppm=0 resolution-ns=100000000")
+			s.Trace(choose(caused, "n2", "n1"), "clock drift-ppm=0 resolution-ns=0")
+			s.expire(44_950 * time.Millisecond)
+		},
+		"no-cause: former session timeout": func(s *script, caused bool) {
+			for _, ms := range []string{"1000", choose(caused, "1000", "9000")} {
+				s.apply(&metarecord.Config{ResourceType: int8(metaimage.ResourceGroup), ResourceName: "g", Name: "share.session.timeout.ms", Value: &ms})
+				s.wait(time.Second)
+			}
+			s.expire(2 * time.Second)
+		},
+		"no-cause: join after the end of its rebalance": func(s *script, caused bool) {
+			s.join(func(kmsg.Request) { s.Trace("n1", "group-stable group="+choose(caused, "other", "g")) })
+		},
+		"no-cause: join whose response is lost": func(s *script, caused bool) {
+			s.join(func(req kmsg.Request) {
+				s.replicas[1].Responding(choose[kmsg.Request](caused, &kmsg.JoinGroupRequest{}, req), &kmsg.JoinGroupResponse{})
+			})
+		},
+		"no-cause: member that the coordinator does not have": func(s *script, caused bool) {
+			s.heartbeat("m", 0, kafka.ErrNone)
+			s.reject(choose(caused, "g", "other"), probe.Member{}, &kmsg.OffsetDeleteRequest{Group: "g"}, &kmsg.OffsetDeleteResponse{ErrorCode: int16(kafka.ErrNonEmptyGroup)})
+		},
+		"no-cause: released instance ID": func(s *script, caused bool) {
+			s.exchange(&kmsg.ConsumerGroupHeartbeatRequest{Group: "g", MemberID: "m", InstanceID: new("i")}, &kmsg.ConsumerGroupHeartbeatResponse{})
+			s.reject("g", probe.Member{Instance: "i", Epoch: choose[int32](caused, 1, -2)},
+				&kmsg.ConsumerGroupHeartbeatRequest{Group: "g", MemberID: "other", InstanceID: new("i")},
+				&kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: int16(kafka.ErrUnreleasedInstanceID)})
+		},
 		"no-cause: coordinator with an intact log": func(s *script, caused bool) {
 			s.Trace("inject", "rot: n1 data/"+choose(caused, kafka.OffsetsTopicName, "t")+"-0/0.log")
 			s.wait(time.Minute)

@@ -245,11 +245,16 @@ func nodeStalled(f *failure) bool { return f.affected(f.node, f.sent-settle, sta
 
 func nodeDiskFailed(f *failure) bool { return f.affected(f.node, f.sent-settle, diskFailed) }
 
-// exiting holds if a disk call of the process has failed, and the process ends soon. It closes its listeners first,
-// and then waits for its jobs, which may be paused.
+// exiting holds if a disk call of the process has failed, and the process has closed its listener in order to exit.
 func exiting(f *failure) bool {
+	closed := f.next("client-listener-closed", f.node, f.latest("start", f.node, f.sent))
+	return nodeDiskFailed(f) && closed <= f.at && endsSoon(f)
+}
+
+// endsSoon is a further requirement for exiting. The process first waits for its jobs, which may be paused.
+func endsSoon(f *failure) bool {
 	end := f.next("end", f.node, f.sent)
-	return nodeDiskFailed(f) && (end <= f.at+recovery || end <= f.at+2*recovery && nodeStalled(f))
+	return end <= f.at+recovery || end <= f.at+2*recovery && nodeStalled(f)
 }
 
 // replicaCorrupted holds if a fault has changed a file of this node's replica, and no repair had completed.
@@ -284,11 +289,6 @@ func controllerSilent(f *failure) bool { return f.at-f.sent >= settle && peersFa
 // storeReadFailed holds if a read of this node from the object store has recently failed or was slow.
 func storeReadFailed(f *failure) bool {
 	return f.found(storeFailed, f.sent-recovery, func(e effect) bool { return e.node == f.node && strings.HasPrefix(e.target, "get") })
-}
-
-// searchExpired holds if the request has waited as long as a search in the object store may take.
-func searchExpired(f *failure) bool {
-	return f.elapsed(f.sent, f.least(30_000, "remote.list.offsets.request.timeout.ms"))
 }
 
 // waitsForStore holds if a client gives up a fetch that may still wait for the object store.
@@ -337,25 +337,9 @@ func (f *failure) cutOffSince(from time.Duration) bool {
 	})
 }
 
-// brokerAvoided holds if a broker has found a broken link, which its probes may not have cleared yet.
-func brokerAvoided(f *failure) bool {
+// linkFailed is a further requirement for preferredAvoided. A few probes clear a link after the end of its fault.
+func linkFailed(f *failure) bool {
 	return f.logged(0, "peer-unreachable") && f.affected(noNode, f.sent-2*recovery, down, stalled, peerLink)
-}
-
-// idle holds if the connection was unused for connections.max.idle.ms.
-func idle(f *failure) bool {
-	used := f.conn.Dialed
-	if x := f.previous; x != nil {
-		used = x.sent
-	}
-	return f.elapsed(used, f.least(600_000, "connections.max.idle.ms"))
-}
-
-// elapsed reports whether a timer of a node may have fired between its start and the failure. The
-// node's clock may run a tenth fast, and may be coarse.
-func (f *failure) elapsed(start time.Duration, timeoutMs int64) bool {
-	const coarseMs = 110
-	return (f.at-start).Milliseconds()*9/8+coarseMs >= timeoutMs
 }
 
 // afterUnacknowledged holds if an error has a cause for a Produce request with acks=0 that the connection has
@@ -378,9 +362,10 @@ func (c *checker) mayReject(x *exchange, batch subject) bool {
 	})
 }
 
-// impatient holds if the client gave up before the wait that it had requested was over.
+// impatient holds if the client gave up before the wait that it had requested, or its wait for a rebalance, was over.
 func impatient(f *failure) bool {
-	return f.at-f.sent < time.Duration(f.asked.number("MaxWaitMillis"))*time.Millisecond+settle
+	requested := f.sent + time.Duration(f.asked.number("MaxWaitMillis"))*time.Millisecond
+	return f.at < requested+settle || f.at < f.heldUntil()+settle && notLeft(byAnyone)(f)
 }
 
 // waitsForPeers holds unless the node can respond without any other node.

@@ -66,11 +66,11 @@ func notMember(f *failure) bool {
 	}) {
 		return true
 	}
-	sessionMs := joined.asked.number("SessionTimeoutMillis")
+	session := fixed(joined.asked.number("SessionTimeoutMillis"))
 	if kind, modern := groupTypes[joined.key]; modern {
-		sessionMs = f.least(45_000, "group."+kind+".session.timeout.ms", kind+".session.timeout.ms")
+		session = f.groupSetting(kind+".session.timeout.ms", 45_000)
 	}
-	return f.elapsed(confirmed.sent, sessionMs) || f.missedRebalance(joined) || generationLost(f)
+	return f.elapsedOnCoordinator(confirmed.sent, session) || f.missedRebalance(joined) || generationLost(f)
 }
 
 // groupTypes holds the name of each heartbeat's group type in the settings.
@@ -93,10 +93,10 @@ func (f *failure) missedRebalance(joined *exchange) bool {
 		return false
 	})
 	if joined.key == kmsg.JoinGroup {
-		return f.elapsed(from, timeoutMs)
+		return f.elapsedOnCoordinator(from, fixed(timeoutMs))
 	}
 	from, revoking := f.revocation(joined)
-	return revoking && f.elapsed(from, timeoutMs)
+	return revoking && f.elapsedOnCoordinator(from, fixed(timeoutMs))
 }
 
 // revocation replays the heartbeats of a member since it joined. It reports whether the member may have
@@ -274,8 +274,9 @@ func instanceShared(f *failure) bool {
 	})
 }
 
-// occupied returns the cause that a matching member may have joined, and has neither left nor been removed since.
-func occupied(match func(f *failure, join *exchange) bool) cause {
+// notLeft returns a further requirement for a coordinator's members: a matching member may have joined, and has
+// neither left nor been removed since.
+func notLeft(match func(f *failure, join *exchange) bool) cause {
 	return func(f *failure) bool {
 		return f.since(f.deletedAt(), f.byGroup[f.group], func(join *exchange) bool {
 			return join.joins() && match(f, join) && !f.expelled(join) && (join.open() || f.last(f.byGroup[f.group], func(x *exchange) bool {

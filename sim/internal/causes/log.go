@@ -25,6 +25,8 @@ type Node interface {
 	// Image returns the node's metadata, or nil unless the node is ready.
 	Image() *metaimage.Image
 	Properties() []config.Property
+	// Static returns the properties with which the latest process has started.
+	Static() config.Map
 }
 
 // Log collects the evidence of a run. It is safe for concurrent use. A nil Log collects nothing.
@@ -64,15 +66,16 @@ type span struct {
 	From, To            time.Duration
 }
 
-// view is the metadata that a node had at a time. The image is nil unless the node was ready.
+// view is the metadata and the static properties that a node had at a time. The image is nil unless the node was ready.
 type view struct {
-	at    time.Duration
-	image *metaimage.Image
+	at     time.Duration
+	image  *metaimage.Image
+	static config.Map
 }
 
 // NewLog returns a log that starts at the latest reading of the clock. nodes visits all nodes.
 func NewLog(clock Clock, nodes func(visit func(int32, Node))) *Log {
-	e := evidence{Actors: map[string]string{}, views: map[int32][]view{}, newest: []view{{0, metaimage.New("")}}}
+	e := evidence{Actors: map[string]string{}, views: map[int32][]view{}, newest: []view{{image: metaimage.New("")}}}
 	return &Log{clock: clock, origin: clock.Latest(), nodes: nodes, evidence: e}
 }
 
@@ -122,7 +125,7 @@ func (l *Log) Span(fault, host, target string, from, to time.Time) {
 func (l *Log) sample() time.Duration {
 	l.clock.Now()
 	l.nodes(func(id int32, n Node) {
-		if l.addView(id, n.Image()) {
+		if l.addView(id, n.Image(), n.Static()) {
 			properties := n.Properties()
 			l.mu.Lock()
 			defer l.mu.Unlock()
@@ -139,14 +142,14 @@ func (l *Log) sample() time.Duration {
 }
 
 // addView reports whether the node's metadata has changed.
-func (l *Log) addView(node int32, image *metaimage.Image) bool {
+func (l *Log) addView(node int32, image *metaimage.Image, static config.Map) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	views := l.views[node]
 	if len(views) > 0 && views[len(views)-1].image == image {
 		return false
 	}
-	v := view{l.stamp(), image}
+	v := view{l.stamp(), image, static}
 	l.views[node] = append(views, v)
 	if image != nil && image.Offset() > l.newestAt(v.at).Offset() {
 		l.newest = append(l.newest, v)

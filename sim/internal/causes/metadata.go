@@ -17,9 +17,14 @@ import (
 
 // saw reports whether a condition holds for some metadata that a node had between two times.
 func (c *checker) saw(node int32, from, to time.Duration, holds func(*metaimage.Image) bool) bool {
+	return c.hadView(node, from, to, func(v view) bool { return holds(v.image) })
+}
+
+// hadView is like saw for the views of a node that is ready.
+func (c *checker) hadView(node int32, from, to time.Duration, holds func(view) bool) bool {
 	views := c.views[node]
 	for i := sort.Search(len(views), func(i int) bool { return views[i].at > to }) - 1; i >= 0; i-- {
-		if views[i].image != nil && holds(views[i].image) {
+		if views[i].image != nil && holds(views[i]) {
 			return true
 		}
 		if views[i].at < from {
@@ -46,12 +51,14 @@ func (e *evidence) newestAt(at time.Duration) *metaimage.Image {
 
 // horizon returns the time of the oldest metadata on which the node may have acted. A stalled node
 // applies its metadata late.
-func (f *failure) horizon() time.Duration {
-	from := f.sent - settle
+func (f *failure) horizon() time.Duration { return f.horizonOf(f.node, f.sent) }
+
+func (c *checker) horizonOf(node int32, at time.Duration) time.Duration {
+	from := at - settle
 	for moved := true; moved; {
 		moved = false
-		for _, e := range slices.Backward(f.effects[stalled]) {
-			if e.node == f.node && e.from-settle < from && from <= e.to {
+		for _, e := range slices.Backward(c.effects[stalled]) {
+			if e.node == node && e.from-settle < from && from <= e.to {
 				from, moved = e.from-settle, true
 			}
 		}
@@ -207,11 +214,29 @@ func partitionIs(holds func(*metaimage.Partition) bool) cause {
 
 // leadsInLeaderRacks holds if the leader is in one of the racks that its topic prefers.
 func leadsInLeaderRacks(f *failure) bool {
-	return f.seesPartition(f.part, func(m *metaimage.Image, p *metaimage.Partition) bool {
-		racks, _ := m.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: f.part.topicIn(m).Name}, zones.LeaderRacksProperty)
-		leader := m.Broker(p.Leader)
-		return leader != nil && leader.Rack != nil && slices.Contains(zones.ParseRacks(racks.Value), *leader.Rack)
+	return f.seesPartition(f.part, func(m *metaimage.Image, p *metaimage.Partition) bool { return f.inLeaderRacks(m, p.Leader) })
+}
+
+func (p part) inLeaderRacks(m *metaimage.Image, node int32) bool {
+	racks, _ := m.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: p.topicIn(m).Name}, zones.LeaderRacksProperty)
+	b := m.Broker(node)
+	return b != nil && b.Rack != nil && slices.Contains(zones.ParseRacks(racks.Value), *b.Rack)
+}
+
+// preferredAvoided holds if the controller has avoided the preferred leader during the request.
+func preferredAvoided(f *failure) bool {
+	return f.sees(func(m *metaimage.Image) bool {
+		p := f.in(m)
+		return p != nil && slices.ContainsFunc(p.Replicas, func(node int32) bool {
+			return (node == p.Replicas[0] || f.inLeaderRacks(m, node)) && f.avoided(node)
+		})
 	})
+}
+
+// avoided reports whether the controller's responses to a broker have marked it as avoided during the request.
+func (f *failure) avoided(node int32) bool {
+	since := f.latest("broker-avoided", node, f.at)
+	return since > 0 && min(f.next("broker-avoidance-ended", node, since), f.next("end", node, since)) >= f.sent
 }
 
 func preferredDemoted(f *failure) bool {

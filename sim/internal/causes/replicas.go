@@ -20,7 +20,9 @@ type replica struct {
 	Producers map[int64][]producerState // by ID, while the replica leads
 	Loads     []time.Duration           // when its coordinator completed a load
 	Joins     []time.Duration           // when its high watermark waited for a follower that joins the ISR
-	Closed    time.Duration             // or 0
+	Rosters   []roster
+	Holds     []*hold
+	Closed    time.Duration // or 0
 }
 
 // state is the state of a replica from a time on.
@@ -49,7 +51,7 @@ func (l *Log) Observe(node int32, alive func() bool, next probe.Open) probe.Open
 		return next
 	}
 	return func(p probe.Partition, source probe.Source) probe.Observer {
-		o := &observer{Observer: noObserver{}, log: l, alive: alive, source: source}
+		o := &observer{Observer: noObserver{}, log: l, alive: alive, source: source, held: map[kmsg.Request]*hold{}}
 		o.replica = &replica{Partition: p, Node: node, Producers: map[int64][]producerState{}}
 		if next != nil {
 			o.Observer = next(p, source)
@@ -70,6 +72,7 @@ type observer struct {
 	next      int64                   // the offset of the next append
 	backlog   []int64                 // the end offset of each uncommitted append
 	producers map[int64]producerState // the latest, without their times
+	held      map[kmsg.Request]*hold  // the requests without a response
 }
 
 // record applies a change to the log, unless the process was killed.
@@ -145,7 +148,15 @@ func (o *observer) Serving(loaded bool) {
 	o.Observer.Serving(loaded)
 }
 
+func (o *observer) Handling(req kmsg.Request) {
+	o.recordRoster(req)
+	o.startHold(req)
+	o.Observer.Handling(req)
+}
+
 func (o *observer) Responding(req kmsg.Request, resp kmsg.Response) {
+	o.recordRoster(req)
+	o.endHold(req)
 	for _, id := range truth.Concurrent(req, resp) {
 		o.record(func() { o.log.Completing = append(o.log.Completing, line{At: o.log.stamp(), Text: strings.Clone(id)}) })
 	}

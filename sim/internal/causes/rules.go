@@ -83,7 +83,6 @@ func rules() []rule {
 		{codes{closed}, apis{kmsg.Fetch, kmsg.ShareFetch}, ofAnyPartition(shortened, notReplica, changingDirectory, replicaCorrupted)},
 		{codes{timedOut}, nil, anyOf(nodeEnded, nodeStalled, clientCutOff, clientDelayed, impatient, throttled, allOf(waitsForStore, storeReadFailed), allOf(waitsForPeers, anyUnavailable))},
 		{codes{timedOut}, fetch, allOf(peersFailed, ofAnyPartition(allOf(notLeader, belowStart)))}, // a follower asks the controller
-		{codes{timedOut}, apis{kmsg.JoinGroup, kmsg.SyncGroup}, occupied(byAnyone)},
 		{codes{timedOut}, apis{kmsg.ListOffsets, kmsg.ShareFetch}, storeReadFailed},
 
 		// Partitions.
@@ -160,9 +159,9 @@ func rules() []rule {
 		{codes{kafka.ErrRebalanceInProgress}, apis{kmsg.SyncGroup}, ofLog(loading)},
 		{codes{kafka.ErrRebalanceInProgress}, apis{kmsg.OffsetCommit}, unsynced},
 		{codes{kafka.ErrFencedInstanceID}, memberAPIs, allOf(instanceShared, anyOf(notMember, staleState))},
-		{codes{kafka.ErrUnreleasedInstanceID}, heartbeats, anyOf(occupied(byInstance), staleState)},
+		{codes{kafka.ErrUnreleasedInstanceID}, heartbeats, allOf(instanceHeld, anyOf(notLeft(byInstance), staleState))},
 		{codes{kafka.ErrInconsistentGroupProtocol}, apis{kmsg.JoinGroup}, anyOf(mixedTypes, otherProtocols)},
-		{codes{kafka.ErrNonEmptyGroup, kafka.ErrGroupSubscribedToTopic}, groupAdmin, anyOf(occupied(byAnyone), staleState)},
+		{codes{kafka.ErrNonEmptyGroup, kafka.ErrGroupSubscribedToTopic}, groupAdmin, allOf(notEmpty, anyOf(notLeft(byAnyone), staleState))},
 		{codes{kafka.ErrGroupMaxSizeReached}, memberAPIs, configured("group.max.size", "group.consumer.max.size", "group.share.max.size", "group.streams.max.size")},
 
 		// Share groups.
@@ -179,7 +178,7 @@ func rules() []rule {
 		{codes{kafka.ErrInvalidPartitions}, apis{kmsg.CreatePartitions}, enoughPartitions},
 		{codes{kafka.ErrInvalidReplicationFactor, kafka.ErrInvalidReplicaAssignment}, forwarded, brokerFenced},
 		{codes{kafka.ErrElectionNotNeeded}, apis{kmsg.ElectLeaders}, anyOf(partitionIs(preferredLeads), leadsInLeaderRacks)},
-		{codes{kafka.ErrPreferredLeaderNotAvailable}, apis{kmsg.ElectLeaders}, anyOf(partitionIs(preferredOutOfSync), brokerFenced, brokerAvoided, preferredDemoted)},
+		{codes{kafka.ErrPreferredLeaderNotAvailable}, apis{kmsg.ElectLeaders}, anyOf(partitionIs(preferredOutOfSync), brokerFenced, allOf(preferredAvoided, linkFailed), preferredDemoted)},
 		{codes{kafka.ErrNoReassignmentInProgress}, apis{kmsg.AlterPartitionAssignments}, partitionIs(notMoving)},
 		{codes{kafka.ErrReplicaNotAvailable}, apis{kmsg.AlterReplicaLogDirs}, anyOf(notReplica, storage, changingDirectory)},
 		{codes{kafka.ErrKafkaStorageError}, apis{kmsg.AlterReplicaLogDirs, kmsg.DescribeLogDirs}, nodeDiskFailed},

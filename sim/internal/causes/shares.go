@@ -89,6 +89,6 @@ func (f *failure) holds(offset int64) bool {
 		}
 		return named || x.sessionEpoch() <= 0 || !x.okFor(f.part)
 	})
-	return !released && !f.elapsed(locked, f.least(30_000, "group.share.record.lock.duration.ms", "share.record.lock.duration.ms")) &&
+	return !released && !f.elapsed(locked, f.groupSetting("share.record.lock.duration.ms", 30_000)) &&
 		!f.replicaWas(func(s state) bool { return offset < s.Start })
 }

@@ -3,6 +3,7 @@ package harness
 import (
 	"slices"
 
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/causes"
@@ -24,9 +25,17 @@ func (r *run) newCauses() *causes.Log {
 	}
 	return causes.NewLog(r.watch, func(visit func(int32, causes.Node)) {
 		for _, n := range r.world.Nodes() {
-			visit(n.ID, n)
+			visit(n.ID, checkedNode{n})
 		}
 	})
+}
+
+// checkedNode implements causes.Node.
+type checkedNode struct{ *world.Node }
+
+func (n checkedNode) Static() config.Map {
+	static, _ := n.InForce()
+	return static
 }
 
 // observeReplicas shows the replicas of a process to the checkers beliefs and causes.
