@@ -44,6 +44,11 @@ func narrowedAllowances() []Plant {
 			Edits: []Edit{{logdirPath + "segfile/timestamps.go", "Reader.seekTime", "at == r.size || head.MaxTimestamp != e.Timestamp", "at < 0 && head.Count < 0"}},
 		},
 		{
+			Name: "shortened-epochs-trusted", Scenario: "storage-engine", By: beliefs,
+			About: "recovery trusts a leader epoch file that ends in the middle of an offset, and truncates an intact log",
+			Edits: []Edit{{logdirPath + "recovery/partition.go", "partition.readEpochs", `!bytes.HasSuffix(b, []byte("\n"))`, "!bytes.HasSuffix(b, nil)"}},
+		},
+		{
 			Name: "concurrent-after-completion", Scenario: "transactions", By: beliefs,
 			About: "EndTxn gets CONCURRENT_TRANSACTIONS in the first 50 ms of a transaction",
 			Edits: []Edit{{

@@ -122,6 +122,29 @@ func TestDirectoryOfKafka(t *testing.T) {
 	}
 }
 
+// A leader epoch file that has lost the last digit of an offset must not truncate the intact log.
+func TestShortenedEpochFile(t *testing.T) {
+	const folder = "plain-0"
+	w := newWorld(t, memfs.New(), nil)
+	copyKafkaDir(t, w.fs, "/"+seglog.CleanShutdownFile)
+	end := dumpedState(t, folder, "").End
+	file := seglog.EncodeEpochs([]seglog.EpochStart{{Epoch: 0, Offset: 0}, {Epoch: 1, Offset: end}})
+	err := vfs.ReplaceFile(w.fs, testRoot+"/"+folder, seglog.LeaderEpochFile, file[:len(file)-2])
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.open()
+	for _, r := range w.d.Recovered() {
+		if r.Topic == "plain" && r.State.End != end {
+			t.Errorf("the log ends at offset %d, want %d", r.State.End, end)
+		}
+	}
+	err = w.d.Close(true, 0)
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 // copyKafkaDir copies Kafka's log directory, except for the files whose relative paths start with
 // without.
 func copyKafkaDir(t *testing.T, fsys vfs.FS, without string) {

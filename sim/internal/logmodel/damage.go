@@ -124,6 +124,10 @@ func (e *episode) damageHints(l *log, _ []stored, c crash) {
 // forceScan records that a log is damaged, so that recovery reads all its batches.
 func (e *episode) forceScan(l *log, _ []stored, c crash) {
 	e.replace(e.folder(l)+"/"+seglog.StandingFile, oneOf(e.rand, []byte("version: 0\nstanding: damaged\n"), []byte("noise")))
+	epochs := e.folder(l) + "/" + seglog.LeaderEpochFile // the scan compares the batches with it
+	if raw := e.readFile(epochs); len(raw) > 2 && e.rand.IntN(2) == 0 {
+		e.replace(epochs, raw[:len(raw)-2])
+	}
 	l.detailedFrom, c.clean = l.end(), false
 	e.openDirs()
 	e.require(found(e.dirs[l.dir], l.id).State.Evidence.Recorded == seglog.Damaged, "%v does not stay damaged", l)

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -423,6 +424,9 @@ func (p *partition) readEpochs() error {
 	b, err := vfs.ReadFile(p.Disk.FS, p.Path+"/"+seglog.LeaderEpochFile, durable.SmallFileMax)
 	if err != nil {
 		return err
+	}
+	if !bytes.HasSuffix(b, []byte("\n")) {
+		return nil // the last offset may have lost digits, and would then contradict the batches
 	}
 	if entries, err := seglog.ParseEpochs(b); err == nil {
 		p.hadEpoch = entries
