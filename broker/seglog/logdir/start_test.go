@@ -182,3 +182,18 @@ func TestPowerLossTakesTheFirstSegment(t *testing.T) {
 		t.Errorf("%+v", st)
 	}
 }
+
+// A kill during a roll can leave an empty snapshot at the log end offset, which Kafka cannot read.
+func TestCleanShutdownReplacesAnEmptySnapshot(t *testing.T) {
+	w := newWorld(t, memfs.New(), nil)
+	w.openWith(1, 1, 50)
+	name := seglog.FileName(w.logs[0].log.Next(), seglog.SnapshotSuffix)
+	must(t, w.d.Close(true, 0))
+	must(t, vfs.ReplaceFile(w.fs, testRoot+"/t0-0", name, nil))
+	w, _ = reopen(t, w)
+	must(t, w.d.Close(true, 0))
+	info, err := w.fs.Stat(testRoot + "/t0-0/" + name)
+	if err != nil || info.Size == 0 {
+		t.Errorf("the snapshot is %+v (%v), want one with the producer", info, err)
+	}
+}

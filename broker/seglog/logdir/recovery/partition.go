@@ -197,7 +197,7 @@ func (p *partition) incomplete(st *seglog.State) bool {
 	}
 	return len(p.waiting.Offsets)+len(p.waiting.Times) > 0 || a.MaxTimestamp > a.IndexedTimestamp ||
 		a.Size > 0 && !(has(a.Base, seglog.IndexSuffix) && has(a.Base, seglog.TimeIndexSuffix)) ||
-		!slices.Equal(p.hadEpoch, st.Epochs) || len(st.Producers) > 0 && !has(st.End, seglog.SnapshotSuffix)
+		!slices.Equal(p.hadEpoch, st.Epochs) || len(st.Producers) > 0 && p.names[seglog.FileName(st.End, seglog.SnapshotSuffix)] == 0
 }
 
 // reaches reports whether the log is known to reach offset, either from its marks or from a segment
