@@ -12,7 +12,21 @@ const (
 	// ClockStepMax is the coarsest resolution of a node's clock. Its readings may lag by this much
 	// behind the time that the checkers assume.
 	ClockStepMax = 100 * time.Millisecond
+
+	driftPpmMax = 100_000
+	million     = 1_000_000
 )
+
+// Earliest returns the least true time in which a node's clock can measure a timeout under the swarm's faults.
+func (s Swarm) Earliest(timeout time.Duration) time.Duration {
+	if s.has("clock-coarse") {
+		timeout -= ClockStepMax
+	}
+	if s.has("clock-drift") {
+		timeout = timeout / (million + driftPpmMax) * million
+	}
+	return timeout
+}
 
 func clockFaults() []Fault {
 	return []Fault{
@@ -29,7 +43,7 @@ func clockFaults() []Fault {
 			Name: "clock-drift", Weight: 30, Every: 15 * time.Second, Marks: []string{"clock.drift"},
 			About: "The node's clock temporarily runs up to a tenth fast or slow, so its timers fire early or late. No record expires early by that clock.",
 			Strike: func(s *Site) {
-				ppm := s.Rand.IntN(200_001) - 100_000
+				ppm := s.Rand.IntN(2*driftPpmMax+1) - driftPpmMax
 				s.Trace("%s %d ppm", s.Node.Host, ppm)
 				s.Node.SetClock(func(m *simclock.Machine) { m.SetDrift(ppm) })
 				defer s.Node.SetClock(func(m *simclock.Machine) { m.SetDrift(0) })

@@ -100,6 +100,9 @@ func (d *admin) topic() *Topic { return d.Topics[d.env.Rand.IntN(len(d.Topics))]
 
 // deleteRecords deletes the records before a random offset, or all records.
 func (d *admin) deleteRecords() {
+	if d.env.IsCalm() { // let a consumer that waits for more bytes complete a fetch
+		return
+	}
 	topic := d.topic()
 	at := &actor.Cursor{Topic: topic, Number: d.env.Rand.Int32N(max(1, topic.Partitions()))}
 	before := history.Latest

@@ -209,7 +209,7 @@ func (t *streamThread) accept(req *kmsg.StreamsGroupHeartbeatRequest, resp *kmsg
 		t.adopt()
 	case !releasing:
 		// The rebalance timeout started after the previous successful heartbeat was sent.
-		t.revocationDeadline = previous + int64(t.Rebalance)
+		t.revocationDeadline = t.expiry(previous, t.Rebalance)
 		t.releaseAt = t.env.Recorder.Now() + int64([]time.Duration{0, 0, t.Session / 3, t.Session / 2, 2 * t.Rebalance}[t.env.Rand.IntN(5)])
 	}
 }

@@ -1,6 +1,10 @@
 package workload
 
-import "github.com/moldau/moldau/linearizability/history"
+import (
+	"time"
+
+	"github.com/moldau/moldau/linearizability/history"
+)
 
 // streamLease tracks the time until which the coordinator cannot have removed a stream thread. The history
 // shows the thread's tasks only within that time. All times are true times in ns.
@@ -19,6 +23,14 @@ func (l *streamLease) end() int64 {
 	return l.sessionEnd
 }
 
+// expiry returns the earliest end of a timeout that the coordinator has started after a time.
+func (t *streamThread) expiry(after int64, timeout time.Duration) int64 {
+	if t.env.Earliest != nil {
+		timeout = t.env.Earliest(timeout)
+	}
+	return after + int64(timeout)
+}
+
 func (t *streamThread) tasksOp(kind history.Kind, tasks []history.Task) *history.Op {
 	return &history.Op{Client: t.env.Name, Node: history.Unknown, Kind: kind, Tasks: &history.Tasks{Group: t.Group, Process: t.Process, Held: tasks}}
 }
@@ -26,7 +38,7 @@ func (t *streamThread) tasksOp(kind history.Kind, tasks []history.Task) *history
 // renew extends the lease after a confirmed heartbeat that was sent at the given time. The commit that
 // confirmed the heartbeat shows that the thread was a member throughout.
 func (t *streamThread) renew(sent int64) {
-	t.sessionEnd = sent + int64(t.Session)
+	t.sessionEnd = t.expiry(sent, t.Session)
 	if t.period == nil {
 		t.startPeriod()
 	}

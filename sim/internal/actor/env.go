@@ -9,8 +9,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/causes"
 )
 
-// Env is the environment of one actor. All fields except Calm, Clings and Causes are required. Actors do not share an
-// Env.
+// Env is the environment of one actor. All fields except Limited, Earliest, Calm, Clings and Causes are required.
+// Actors do not share an Env.
 type Env struct {
 	Network   transport.Network // the network as seen from the client's host
 	Clock     clock.Clock       // the client's clock, which has no faults
@@ -21,9 +21,11 @@ type Env struct {
 	// Limited, if not nil, reports whether a quota or the object store may keep the record at an offset
 	// out of a client's fetch.
 	Limited func(client string, topic *Topic, partition int32, offset int64) bool
+	// Earliest, if not nil, returns the least true time in which a timeout can expire on a node.
+	Earliest func(timeout time.Duration) time.Duration
 	// Calm is closed to end an actor's disruptive behavior. Members then stay in their groups,
-	// admin clients delete no topics, and producers keep producing. It is closed from the time when
-	// all faults are healed. A nil channel is never closed.
+	// admin clients delete no topics or records, and producers keep producing. It is closed from the
+	// time when all faults are healed. A nil channel is never closed.
 	Calm <-chan struct{}
 	// Stop is closed to prevent new operations. Run returns when the operations in progress have
 	// completed or timed out.

@@ -2,7 +2,6 @@ package harness
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
@@ -46,7 +45,7 @@ func (r *run) trimmers() []workload.Actor {
 		return nil
 	}
 	topic := r.topics[len(r.topics)-1]
-	if topic.Spec.Compacted || slices.ContainsFunc(r.actors, waitsForBytes) {
+	if topic.Spec.Compacted {
 		return nil
 	}
 	if topic.Spec.Transactional && r.o.Checks.Laggards != "all" && r.streams.Stream("laggards/transactions").IntN(transactionsTrimmedOneIn) > 0 {
@@ -54,10 +53,4 @@ func (r *run) trimmers() []workload.Actor {
 	}
 	r.trace("run", fmt.Sprintf("c%d deletes records of %s", len(r.actors)+1, topic.Spec.Name))
 	return []workload.Actor{workload.Admin{Topics: []*workload.Topic{topic}, Every: 100 * time.Millisecond, Timeout: time.Second, DeleteRecords: true}}
-}
-
-// waitsForBytes reports whether a client fetches so slowly that its position would be deleted during each fetch.
-func waitsForBytes(actor workload.Actor) bool {
-	c, ok := actor.(workload.Consumer)
-	return ok && c.MinBytes > 1 && c.MaxWait >= time.Second
 }

@@ -296,7 +296,7 @@ func (r *run) env(name string, stop <-chan struct{}) *workload.Env {
 	return &workload.Env{
 		Network: r.world.Fabric.Join(name, nil), Clock: simclock.New(r.meter, nil).Boot(nil),
 		Rand: r.streams.Stream("client/" + name), Recorder: r.recorder, Bootstrap: bootstrap, Name: name,
-		Calm: r.calm, Stop: stop, Clings: r.clings(name), Causes: r.causes, Limited: r.fetchLimited,
+		Calm: r.calm, Stop: stop, Clings: r.clings(name), Causes: r.causes, Limited: r.fetchLimited, Earliest: r.plan.Faults.Earliest,
 	}
 }
 

@@ -45,9 +45,5 @@ func (r *run) scratchClients() []workload.Actor {
 	}
 }
 
-// wrongRead reports a response that violates the protocol, unless a disk has failed.
-func (r *run) wrongRead(text string) {
-	if r.disksSound() {
-		r.falseBelief("wrong-read", text)
-	}
-}
+// wrongRead reports a response that violates the protocol.
+func (r *run) wrongRead(text string) { r.falseBelief("wrong-read", text) }

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/sim/internal/due"
 	"github.com/moldau/moldau/sim/records"
 	"github.com/moldau/moldau/sim/world"
@@ -25,21 +26,27 @@ type scannedSegment struct {
 	keys bool
 }
 
-// stray is a replica that a broker has found at its start, but not in the metadata. The broker reports and keeps it.
+// stray is a replica that a broker has found at its start, but not in the metadata. That process reports and keeps it.
 type stray struct {
-	node int32
-	id   kafka.TopicPartition
+	process *simcore.Fence
+	id      kafka.TopicPartition
 }
 
 func (s *surveyor) noteStray(n *world.Node, e shard.StrayReplica) {
 	id := kafka.TopicPartition{Topic: e.TopicID, Partition: e.Partition}
-	s.strays.Store(stray{n.ID, id}, true)
+	s.strays.Store(stray{n.Fence(), id}, true)
 	if len(n.LogDirs()) < 2 {
 		return
 	}
 	if img := s.r.newestImage(); img.Offset() > 0 && (img.Partition(id) == nil || !img.Partition(id).HasReplica(n.ID)) {
 		s.unassigned.Store(ReplicaKey{n.ID, PartitionKey{e.Topic, e.Partition}}, true)
 	}
+}
+
+// isStray reports whether a node's process has reported a copy as a stray, and has not used it since.
+func (s *surveyor) isStray(n *world.Node, dir string, id kafka.TopicPartition) bool {
+	_, reported := s.strays.Load(stray{n.Fence(), id})
+	return reported && !s.r.ledger.Opened(n.ID, id.Topic, id.Partition, dir)
 }
 
 // directories adds the deletions of a node's partition directories.
@@ -59,8 +66,7 @@ func (s *surveyor) directories(n *world.Node) {
 			raw, _ := vfs.ReadFile(disk, path.Join(at, seglog.PartitionMetadataFile), metadataBytesMax)
 			id, _ := seglog.ParsePartitionMetadata(raw) // a directory without an ID must get one, or be deleted
 			replica := kafka.TopicPartition{Topic: id, Partition: key.Partition}
-			_, reported := s.strays.Load(stray{n.ID, replica})
-			if p := s.img.Partition(replica); !reported && (p == nil || !slices.Contains(p.Replicas, n.ID)) {
+			if p := s.img.Partition(replica); (p == nil || !slices.Contains(p.Replicas, n.ID)) && !s.isStray(n, dir, replica) {
 				s.tasks.Unassigned(fmt.Sprintf("%s:%s of topic %s", n.Host, at, id))
 			}
 		}

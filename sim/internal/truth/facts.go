@@ -34,6 +34,15 @@ func (l *Ledger) Replica(node int32, id probe.Partition) (log due.Log, dir strin
 	return log, ""
 }
 
+// Opened reports whether the running process of a node last had a replica open in a log directory.
+func (l *Ledger) Opened(node int32, topic [16]byte, index int32, dir string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.replicasOn(node), func(r *replica) bool {
+		return r.p.TopicID == topic && r.p.Index == index && r.state.Dir == dir && r.Alive()
+	})
+}
+
 // idleProducers returns the producers without an open transaction that the replica had at its latest check.
 func (r *replica) idleProducers() (list []due.Producer) {
 	for _, got := range r.producers {

@@ -34,7 +34,6 @@ func RunTasks(g *harness.Generator, members int) {
 	g.Set("group.streams.num.warmup.replicas", g.Rand.IntN(3))
 	g.Set("group.streams.initial.rebalance.delay.ms", draws.OneOf(g.Rand, 0, 1000))
 	g.Set("group.streams.assignment.interval.ms", draws.OneOf(g.Rand, 0, 500))
-	g.Faults = g.Faults.Without("clock-drift", "clock-coarse") // a member's lease assumes that the clocks of the nodes do not run fast
 	g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) (actors []workload.Actor) {
 		for i := range members {
 			thread := workload.StreamThread{
