@@ -57,7 +57,8 @@ func (e *episode) adoptAll(c crash) {
 		case r == nil:
 			e.require(false, "recovery does not find %v", l)
 		case l.corrupt:
-			e.require(r.State.End >= l.durable || standingOf(&r.State) != seglog.Intact, "%v is truncated silently: %+v", l, r.State)
+			kept := r.State.End >= l.durable || l.truncateTo >= 0 && r.State.End >= l.truncateTo
+			e.require(kept || standingOf(&r.State) != seglog.Intact, "%v is truncated silently: %+v", l, r.State)
 			e.forget(l)
 		case c.power && l.isHeadless(&r.State):
 			e.require(standingOf(&r.State) == seglog.Damaged, "%v has lost its first segment silently: %+v", l, r.State)
