@@ -49,6 +49,18 @@ type shrunk struct {
 	took   time.Duration
 }
 
+// removableParts returns the parts of a run whose removal cannot itself cause a violation like v.
+func removableParts(v linearizability.Verdict, record replay.Record) shrink.Failure {
+	f := shrink.Failure{Record: record}
+	if v.Checker != livenessChecker { // a smaller cluster may legitimately be unavailable
+		f.Nodes = record.Nodes
+	}
+	if v.Anomaly == "unavailable" { // no request succeeds without its client
+		f.Record.Clients = nil
+	}
+	return f
+}
+
 // shrink searches for a smaller run with the same violation, saves it and prints its story.
 func (r *runner) shrink(ctx context.Context, failed *outcome, out io.Writer) (shrunk, error) {
 	began, beganCPU := time.Now(), ownCPU()
@@ -57,10 +69,8 @@ func (r *runner) shrink(ctx context.Context, failed *outcome, out io.Writer) (sh
 		return shrunk{}, err
 	}
 	s := &shrinker{r: r, failed: failed, options: options}
-	f := shrink.Failure{Case: shrink.Case{Duration: failed.job.duration, Reduction: reduction}, Record: failed.output.record}
-	if failed.report.Verdict().Checker != livenessChecker { // a smaller cluster may legitimately be unavailable
-		f.Nodes = failed.output.record.Nodes
-	}
+	f := removableParts(failed.report.Verdict(), failed.output.record)
+	f.Case = shrink.Case{Duration: failed.job.duration, Reduction: reduction}
 	fmt.Fprintf(out, "shrinking seed %d of %s\n", failed.job.seed, failed.job.scenario)
 	limit := cmp.Or(r.o.limit, shrinkLimitDefault)
 	limited, cancel := context.WithTimeout(ctx, limit)
