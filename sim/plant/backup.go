@@ -6,7 +6,7 @@ func backups() []Plant {
 	by := []string{"liveness"}
 	return []Plant{
 		{
-			Name: "backup-without-hold", Scenario: "backup", By: by,
+			Name: "backup-without-hold", Scenario: "backup", By: []string{"liveness", "beliefs"},
 			About: "leaders keep acknowledging records after they have noted the ends of their logs",
 			Edits: []Edit{{"broker/shard/shard.go", "diskDone.on", "if s.hold != nil {", "if s.hold != nil && s.hold.timeout < 0 {"}},
 		},

@@ -77,7 +77,7 @@ func compaction() []Plant {
 			Edits: []Edit{{logdir + "exchange.go", "background.inJournal", "(blk.tails ||", "("}},
 		},
 		{
-			Name: "stuck-in-a-cleaned-batch", Scenario: "compacted-replicas", By: []string{"liveness", "log-order"},
+			Name: "stuck-in-a-cleaned-batch", Scenario: "compacted-replicas", By: []string{"liveness", "log-order", "beliefs"},
 			About: "a returning follower cannot resume in the middle of a batch that its leader has cleaned",
 			Edits: []Edit{{"broker/seglog/follows.go", "Log.joinCleaned", "if b.BaseOffset >= l.next ||", "if b.BaseOffset >= 0 ||"}},
 		},
