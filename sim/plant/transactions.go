@@ -1,5 +1,7 @@
 package plant
 
+import "time"
+
 // transactions returns the bugs in the transaction coordinator and related components.
 func transactions() []Plant {
 	const txn = "broker/txn/"
@@ -128,7 +130,7 @@ func around(by []string) []Plant {
 			Edits: []Edit{{group + "transactions.go", "group.stable", "if g == nil {\nreturn true\n}", "if g == nil || len(g.openTxns) > 0 {\nreturn true\n}"}},
 		},
 		{
-			Name: "stale-offsets-are-stable", Scenario: "non-member-commits", By: []string{"groups"},
+			Name: "stale-offsets-are-stable", Scenario: "non-member-commits", By: []string{"groups"}, Duration: time.Minute,
 			About: "a replaced group coordinator returns its stale offsets as stable",
 			Edits: []Edit{{"broker/api/09_offset_fetch.go", "Handler.offsetFetch", "= r.RequireStable &&", "= r.Version < 0 &&"}},
 		},

@@ -3,6 +3,7 @@ package groups
 import (
 	"slices"
 
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/workload"
@@ -30,6 +31,9 @@ func NonMemberCommits() harness.Scenario {
 			if d.Rand.IntN(2) == 0 {
 				p.Nodes, p.Topics, readers = draws.ThreeNodes.NodeConfigs(d.Rand), draws.ReplicatedTopics(d.Rand, 1, 3, 2), 3
 				p.Script = strandReaders
+				for i := range p.Nodes { // a stranded node would send its reader away before another coordinator has a commit
+					p.Nodes[i].Properties = append(p.Nodes[i].Properties, config.Property{Name: "moldau.broker.cutoff.enable", Value: "false"})
+				}
 			}
 			return p
 		},
