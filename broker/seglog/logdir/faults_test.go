@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -505,9 +506,7 @@ func rottedInTheMiddle(t *testing.T) (w *world, l *testLog, bad int64) {
 	if err := durable.IgnoreMissing(w.fs.Remove(testRoot + "/" + journal.MarksFile)); err != nil {
 		t.Fatal(err)
 	}
-	if err := witness.RemoveBlocks(w.d.disk, testRoot+"/moldau.journal-0001"); err != nil {
-		t.Fatal(err)
-	}
+	must(t, witness.RemoveBlocks(w.d.disk, journalBlocks(t, w.fs)...))
 	points := seglog.EncodeOffsets([]seglog.OffsetEntry{{Topic: "t0", Offset: 30}, {Topic: "t1", Offset: 30}})
 	if err := vfs.ReplaceFile(w.fs, testRoot, seglog.RecoveryPointFile, points); err != nil {
 		t.Fatal(err)
@@ -515,6 +514,18 @@ func rottedInTheMiddle(t *testing.T) (w *world, l *testLog, bad int64) {
 	bad = l.p.segments()[1].base
 	rot(t, w.fs, testRoot+"/t0-0/"+seglog.FileName(bad, seglog.LogSuffix), 300)
 	return w, l, bad
+}
+
+// journalBlocks returns the paths of the journal's blocks. Their numbers depend on when checkpoints have run.
+func journalBlocks(t *testing.T, fsys vfs.FS) (paths []string) {
+	list, err := fsys.List(testRoot)
+	must(t, err)
+	for _, info := range list {
+		if ok, _ := path.Match("moldau.journal-[0-9][0-9][0-9][0-9]", info.Name); ok {
+			paths = append(paths, testRoot+"/"+info.Name)
+		}
+	}
+	return paths
 }
 
 func TestRotInTheMiddleOfALog(t *testing.T) {
