@@ -18,13 +18,13 @@ func (r *Replica) Inspect() probe.State {
 	return probe.State{
 		Marks: probe.Marks{
 			Leader: r.role.Leader, LeaderEpoch: r.role.LeaderEpoch, PartitionEpoch: r.role.PartitionEpoch,
-			Leading: r.leading(), Recovering: r.role.Recovering, Truncating: r.truncating(), Offline: r.offline(), Mirrored: r.readOnly(),
+			Leading: r.leading(), Recovering: r.role.Recovering, Truncating: r.truncating(), Offline: r.offline(), ReadOnly: r.readOnly(),
 			Start: r.log.LogStart(), LastStable: r.lastStable(), HighWatermark: r.hw, Durable: r.committable(), Written: r.leo,
 			Next: next, LastEpoch: r.log.EpochBefore(next),
 		},
 		ISR: r.role.ISR, Replicas: r.role.Replicas, BrokerEpochs: r.role.BrokerEpochs, BrokerEpoch: r.role.BrokerEpoch,
-		Addable: r.role.Addable, ProducerExpirationMs: r.cfg.Log.ProducerExpirationMs,
-		Synced: r.cfg.Durability != kafka.DurabilityOS, Tiered: r.tiered(), Rewind: rewind,
+		Addable: r.role.Addable, ProducersMax: r.log.Producers().Max(), ProducerExpirationMs: r.cfg.Log.ProducerExpirationMs,
+		Synced: r.cfg.Durability != kafka.DurabilityOS, Tiered: r.tiered(), Mirrored: r.role.Mirror != nil, Rewind: rewind,
 	}
 }
 

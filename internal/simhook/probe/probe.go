@@ -50,11 +50,12 @@ type State struct {
 	BrokerEpochs  []int64 // of Replicas, according to the metadata
 	Addable       []bool  // whether the metadata shows each of Replicas as available
 	BrokerEpoch   int64   // of this process, or 0
-	Dir           string  // the log directory
+	ProducersMax  int
+	Dir           string // the log directory
 	// ProducerExpirationMs is producer.id.expiration.ms.
 	ProducerExpirationMs int64
 	// Synced reports that the topic's durability is sync.
-	Synced, Compacted, Tiered bool
+	Synced, Compacted, Tiered, Mirrored bool
 	// Rewind is the latest truncation of a mirror topic, or nil.
 	Rewind *Rewind
 }
@@ -70,7 +71,7 @@ type Marks struct {
 	Leader, LeaderEpoch, PartitionEpoch int32
 	Leading, Recovering, Truncating     bool
 	Offline                             bool
-	Mirrored                            bool // the topic is a read-only mirror
+	ReadOnly                            bool // only a mirror may write
 	// Start is the first offset on disk. Next is the offset of the next append, and LastEpoch is the
 	// leader epoch of the batch below it, or -1.
 	Start, LastStable, HighWatermark, Durable, Written, Next int64

@@ -31,7 +31,7 @@ type located struct {
 // checkWrite checks a batch that a leader appends.
 func (r *replica) checkWrite(b *batch) {
 	p, l := r.p, r.p.ledger
-	if b.marker != undecided && b.first != nil && !r.state.Mirrored { // a mirror copies the markers of its source
+	if b.marker != undecided && b.first != nil && !r.state.ReadOnly { // a mirror copies the markers of its source
 		r.checkMarker(b)
 	}
 	r.checkRemovals(b)
@@ -124,7 +124,7 @@ func (r *replica) checkCompletion(id string, producer int64, completion *batch) 
 		if first == nil || first.serial > decided.serial || first.serial <= p.abandonedAt {
 			continue
 		}
-		mirrored := slices.ContainsFunc(p.replicas, func(r *replica) bool { return r.state.Mirrored }) // it has the producer IDs of its source
+		mirrored := slices.ContainsFunc(p.replicas, func(r *replica) bool { return r.state.ReadOnly }) // it has the producer IDs of its source
 		if !mirrored && !l.cfg.Deleted(p.TopicID) {
 			p.violation("completed-without-marker", "n%d completes the transaction of %q, producer %d, but its batch at offset %d has no committed marker", r.Node, id, producer, first.base)
 		}
