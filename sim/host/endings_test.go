@@ -86,7 +86,7 @@ func TestBudgets(t *testing.T) {
 	}{
 		{"-events 300", exitBroken, []string{"more than 300 events after ", "world.(*Meter).Event(", "harness.Run("}},
 		{"-reads 1000", exitBroken, []string{"more than 1000 clock reads after ", "world.(*Meter).Now(", "harness.Run("}},
-		{"", exitOK, []string{"cluster   1 node (1 broker, 1 controller)\n", "checks    log-order, ", "skipped   deadlines: off", "TIMELINE=1", "verdict=ok"}},
+		{"", exitOK, []string{"cluster   1 node (1 broker, 1 controller)\n", "checks    log-order, ", "skipped   causes: off", "TIMELINE=1", "verdict=ok"}},
 	} {
 		var out, errs bytes.Buffer
 		args := append([]string{"run", "-seeds", "1", "-scenario", "retry-after-deletion", "-duration", "10s", "-out", dir, "-options", "faults=none"}, strings.Fields(c.args)...)

@@ -244,7 +244,7 @@ func (r *run) build() (err error) {
 	r.attachAim()
 	r.attachTrials()
 	r.world.WatchDisks(cleanings{r.ledger})
-	if !r.o.Checks.NoBeliefs {
+	if !r.o.Checks.NoBeliefs && !r.plan.MeasuresMemory {
 		r.metadata = snapshots.Watch(r.world, r.ledger.IsCorrupt, r.falseBelief)
 	}
 	r.shortenLag()

@@ -113,6 +113,9 @@ type Plan struct {
 	// Diverges is set if the script often makes a leader lose records that it has appended. The nodes then take
 	// backups, which may have such records.
 	Diverges bool
+	// MeasuresMemory is set if the script checks that the heap does not grow. Metadata snapshots are then not compared
+	// with the log, because that check keeps the whole log in memory.
+	MeasuresMemory bool
 	// Driller is set if the nodes take backups.
 	Driller *driller
 	// Generated is set if the seed has chosen the features.

@@ -53,7 +53,7 @@ func RepeatedCrashes() harness.Scenario {
 						draws.Member(d.Rand, "g", topics), draws.Member(d.Rand, "g", topics),
 					}
 				},
-				Script: crashRepeatedly,
+				Script: crashRepeatedly, MeasuresMemory: true,
 			}
 		},
 	}
