@@ -112,7 +112,8 @@ func (g *greedyTenant) write(ctx context.Context, client *kgo.Client, topic stri
 	case err == nil:
 		g.stored += tenantRecord
 	case errors.Is(err, kerr.PolicyViolation):
-		if g.rejected++; g.sent < tenantBytes {
+		g.rejected++
+		if g.sent < tenantBytes {
 			g.rejectedEarly++
 			g.on.Trace(fmt.Sprintf("a write was rejected after only %d bytes", g.sent))
 		}
