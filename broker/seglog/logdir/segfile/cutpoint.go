@@ -72,7 +72,7 @@ func (r *Reader) Summarize(nowWall int64) (last seglog.Segment, next int64, err 
 	return last, r.next, r.countBelow(&last)
 }
 
-// IndexedPart describes the segment up to the last entry of the time index, reading only a few
+// IndexedPart describes the segment up to a late entry of the time index, reading only a few
 // headers. The first timestamp comes from the first batch. The largest timestamp comes from that
 // entry, and is checked against its batch. Later entries of the offset index prove nothing, because
 // a power loss may have removed their time entries. Without entries, the result is an empty segment.
@@ -82,7 +82,7 @@ func (r *Reader) IndexedPart(nowWall int64) (seglog.Segment, error) {
 	if err != nil || entry.Position == 0 {
 		return info, err
 	}
-	latest, ok, err := r.lastTime(func(e seglog.TimeEntry) bool { return e.Offset <= entry.Offset })
+	latest, ok, err := r.skippableTime(func(e seglog.TimeEntry) bool { return e.Offset <= entry.Offset })
 	if err != nil || !ok {
 		return info, err
 	}

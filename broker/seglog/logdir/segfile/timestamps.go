@@ -35,11 +35,23 @@ func (r *Reader) FirstSince(timestamp, start, upTo int64) (TimestampOffset, erro
 	return found, err
 }
 
+// skippableTime returns the time index entry before the last one that satisfies fits, if their offsets ascend.
+// A corrupt offset may point to a later batch with the same timestamp, which would confirm it.
+// With two entries that agree, one corrupt entry cannot hide records.
+func (r *Reader) skippableTime(fits func(seglog.TimeEntry) bool) (e seglog.TimeEntry, ok bool, err error) {
+	last, ok, err := r.lastTime(fits)
+	if err != nil || !ok {
+		return last, false, err
+	}
+	e, ok, err = r.lastTime(func(e seglog.TimeEntry) bool { return e.Timestamp < last.Timestamp && fits(e) })
+	return e, ok && e.Offset < last.Offset, err
+}
+
 // seekTime returns a position at or before the batch of the last time index entry at or below timestamp.
-// It returns 0 if there is no such entry, or if its offset is not below upTo. No checksum covers an entry,
+// It returns 0 if there is no such entry below the offset upTo. No checksum covers an entry,
 // and a corrupt entry would hide records, so its batch must confirm it.
 func (r *Reader) seekTime(timestamp, upTo int64) (int64, error) {
-	e, ok, err := r.lastTime(func(e seglog.TimeEntry) bool { return e.Timestamp <= timestamp })
+	e, ok, err := r.skippableTime(func(e seglog.TimeEntry) bool { return e.Timestamp <= timestamp })
 	if err != nil || !ok || e.Offset >= upTo {
 		return 0, err
 	}
@@ -136,7 +148,7 @@ func (r *Reader) Latest(floor, start, upTo int64) (TimestampOffset, error) {
 }
 
 // latestFrom returns the position where the search for the largest timestamp starts. That is
-// normally the last time index entry, because all records before it are older. The shortcut does
+// normally near the last time index entry, because all records before it are older. The shortcut does
 // not apply if the start of the segment is deleted, because the entry may refer to a deleted
 // record.
 func (r *Reader) latestFrom(start, upTo int64) (int64, error) {

@@ -1,7 +1,6 @@
 package segfile
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/moldau/moldau/broker/batch"
@@ -35,21 +34,34 @@ func readerOf(t *testing.T, raw []byte, index *Index) Reader {
 	return NewReader(fsys, firstSegment{}, index, f, int64(len(raw)))
 }
 
-// TestSearchIgnoresACorruptTimeEntry checks that an entry that its batch does not confirm hides no record.
+// TestSearchIgnoresACorruptTimeEntry checks that wrong offsets in the time index hide no record. The correct entries are
+// 50 at offset 0 and 100 at offset 1, and a power loss has removed the entry for 300.
 func TestSearchIgnoresACorruptTimeEntry(t *testing.T) {
-	raw := slices.Concat(marker(t, 0, 100), marker(t, 1, 300), marker(t, 2, 200))
-	for _, corrupt := range []seglog.TimeEntry{{Timestamp: 100, Offset: 2}, {Timestamp: 100, Offset: 9}} {
+	var raw []byte
+	var offsets []seglog.IndexEntry
+	for offset, timestamp := range []int64{50, 100, 300, 50, 100, 200} {
+		if offset > 0 {
+			offsets = append(offsets, seglog.IndexEntry{Offset: int64(offset), Position: int64(len(raw))})
+		}
+		raw = append(raw, marker(t, int64(offset), timestamp)...)
+	}
+	for _, corrupt := range [][2]int64{{0, 4}, {3, 1}, {0, 5}, {0, 9}, {4, 5}} {
 		index := &Index{}
-		index.Add([]seglog.IndexEntry{{Offset: 2, Position: int64(len(raw) / 3 * 2)}}, []seglog.TimeEntry{corrupt})
+		index.Add(offsets, []seglog.TimeEntry{{Timestamp: 50, Offset: corrupt[0]}, {Timestamp: 100, Offset: corrupt[1]}})
 		r := readerOf(t, raw, index)
 		got, err := r.FirstSince(150, 0, 10)
-		if err != nil || got.Offset != 1 {
-			t.Errorf("with %+v, the first record since 150 is %+v, %v; want offset 1", corrupt, got, err)
+		if err != nil || got.Offset != 2 {
+			t.Errorf("with the offsets %v, the first record since 150 is %+v, %v; want offset 2", corrupt, got, err)
 		}
 		r = readerOf(t, raw, index)
 		got, err = r.Latest(-1, 0, 10)
-		if err != nil || got.Offset != 1 {
-			t.Errorf("with %+v, the latest record is %+v, %v; want offset 1", corrupt, got, err)
+		if err != nil || got.Offset != 2 {
+			t.Errorf("with the offsets %v, the latest record is %+v, %v; want offset 2", corrupt, got, err)
+		}
+		r = readerOf(t, raw, index)
+		info, _, err := r.Summarize(0)
+		if err != nil || info.MaxTimestamp != 300 {
+			t.Errorf("with the offsets %v, the largest timestamp is %d, %v; want 300", corrupt, info.MaxTimestamp, err)
 		}
 	}
 }
