@@ -146,7 +146,13 @@ func FindCluster(ctx context.Context, store object.Store) (string, error) {
 }
 
 // Newest returns the newest point that is not after the time atMs. An atMs of 0 means no limit.
+// A point with exactly that time takes precedence, because later points have earlier times after a clock was set back.
 func Newest(points []Point, atMs int64) (Point, error) {
+	for _, p := range slices.Backward(points) {
+		if p.TimeMs == atMs {
+			return p, nil
+		}
+	}
 	for _, p := range slices.Backward(points) {
 		if atMs == 0 || p.TimeMs <= atMs {
 			return p, nil
