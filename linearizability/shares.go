@@ -208,7 +208,11 @@ func sameQueue(op *history.Op, group string, p *partition) bool {
 
 // everyLeaderHad reports whether no replica can have deleted or compacted a record of the final log.
 func (r *run) everyLeaderHad(p *partition, a *appended, offset int64) bool {
-	return p.keptEverywhere(a) && !(r.becameTiered(p, r.h.End) && r.compacted(p, a, offset, r.h.End))
+	scanned := slices.ContainsFunc(p.scans, func(op *history.Op) bool { return op.Read.Final })
+	if (!scanned || r.becameTiered(p, r.h.End)) && r.compacted(p, a, offset, r.h.End) {
+		return false // no final scan shows which replicas have compacted it
+	}
+	return p.keptEverywhere(a)
 }
 
 // keptEverywhere reports whether the final scans of all replicas have a record. Replicas delete and compact
