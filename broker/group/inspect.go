@@ -11,11 +11,12 @@ func (m *Machine) Inspect() probe.Coordinator {
 	add := func(key probe.OffsetKey, c committed) {
 		offsets[key] = probe.Offset{Offset: c.offset, CommitMs: c.commitTime, Metadata: c.metadata()}
 	}
-	groups := map[string]probe.Group{}
+	groups, types := map[string]probe.Group{}, map[string]string{}
 	for id, g := range m.groups { //det:ok fills maps
+		types[id] = g.Listing().Type
 		if x, ok := g.Group.(inspected); ok {
 			if members, ok := x.Membership(); ok {
-				members.Type = g.Listing().Type
+				members.Type = types[id]
 				groups[id] = members
 			}
 		}
@@ -30,5 +31,5 @@ func (m *Machine) Inspect() probe.Coordinator {
 			}
 		}
 	}
-	return probe.Coordinator{Offsets: offsets, Groups: groups}
+	return probe.Coordinator{Offsets: offsets, Groups: groups, Types: types}
 }

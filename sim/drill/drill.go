@@ -40,6 +40,8 @@ type Driller struct {
 	Rand   *rand.Rand
 	// RetentionMs is the cluster's moldau.backup.retention.ms.
 	RetentionMs int64
+	// Ahead returns the most by which any node's clock has been ahead. It may be nil if the clocks are correct.
+	Ahead func() time.Duration
 	// Lapses is set if backups are sometimes disabled. The newest restore point then expires too.
 	Lapses bool
 	// Keys is the key server of an encrypted cluster, or nil.
@@ -71,7 +73,8 @@ func (d *Driller) Drill(ctx context.Context, on world.Seams) {
 	}
 	c, err := d.restore(on, key, &broker.Restore{Store: d.Store.client(bucket, drillHost, on.Clock), AtMs: point.TimeMs, AllowPartial: point.Partial})
 	if err == nil && !point.Partial {
-		err = d.Ledger.check(c, point.TimeMs, d.Store.storedAt(point.Name(cluster)))
+		startedMs, storedMs := d.Store.span(cluster, point)
+		err = d.Ledger.check(c, startedMs, storedMs)
 	}
 	if err != nil {
 		d.Failed++
@@ -97,7 +100,16 @@ func (d *Driller) choose(ctx context.Context, bucket *simstore.Bucket, nowMs int
 			newestWhole = p
 		}
 	}
-	points = slices.DeleteFunc(points, func(p backupapi.Point) bool { return p.TimeMs < nowMs-d.RetentionMs && p != newestWhole })
+	if d.Ahead != nil {
+		nowMs += d.Ahead().Milliseconds()
+	}
+	newest := map[int64]backupapi.Point{} // a time selects the newest of the points that have it
+	for _, p := range points {
+		newest[p.TimeMs] = p
+	}
+	points = slices.DeleteFunc(points, func(p backupapi.Point) bool {
+		return p != newest[p.TimeMs] || p.TimeMs < nowMs-d.RetentionMs && p != newestWhole
+	})
 	if len(points) == 0 {
 		return "", p, false
 	}

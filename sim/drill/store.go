@@ -11,12 +11,15 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/sim/world"
 )
 
 // Store is the bucket of the cluster that is backed up, with its faults.
 type Store struct {
 	Bucket simstore.Bucket
+	// TrueMs returns the true time. It may be nil if the nodes' clocks are correct.
+	TrueMs func() int64
 
 	watched *simstore.Bucket // replaces Bucket, unless it is nil
 
@@ -26,6 +29,8 @@ type Store struct {
 	down   map[string]bool // by host
 	// stored holds the time in ms at which each restore point was first written.
 	stored map[string]int64
+	// started holds the true time at which each backup started, by the time of its restore point.
+	started map[int64]int64
 	// streak counts the whole restore points that were written since the last partial one, and since
 	// the last call of ResetStreak. Reading it is not a scheduling point.
 	streak atomic.Int64
@@ -33,7 +38,7 @@ type Store struct {
 
 // NewStore returns an empty store without faults.
 func NewStore(draw *rand.Rand) *Store {
-	return &Store{rand: draw, down: map[string]bool{}, stored: map[string]int64{}}
+	return &Store{rand: draw, down: map[string]bool{}, stored: map[string]int64{}, started: map[int64]int64{}}
 }
 
 // SetFaulty starts or ends the random faults of single requests.
@@ -84,13 +89,24 @@ func (s *Store) fault(host string, op simstore.Op, name string, nowMs int64) sim
 	return f
 }
 
-func (s *Store) storedAt(name string) int64 {
+// Started records the start of a backup whose restore point would have a time. It needs TrueMs.
+func (s *Store) Started(timeMs int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.stored[name]
+	s.started[timeMs] = cmp.Or(s.started[timeMs], s.TrueMs())
+}
+
+// span returns the true times at which the backup of a restore point started and was stored.
+func (s *Store) span(cluster string, p backupapi.Point) (startedMs, storedMs int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.started[p.TimeMs], p.TimeMs), s.stored[p.Name(cluster)]
 }
 
 func (s *Store) writing(name string, nowMs int64) {
+	if s.TrueMs != nil {
+		nowMs = s.TrueMs()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if strings.Contains(name, "/points/") && s.stored[name] == 0 {

@@ -27,6 +27,16 @@ func durableState() []Plant {
 			Edits: []Edit{{"broker/group/internal/consumer/classic_members.go", "profile.mergeClassic", "sortedSet(subscription.Topics)", "sortedSet(append(slices.Clone(p.topics), subscription.Topics...))"}},
 		},
 		{
+			Name: "pattern-matches-prefix", Scenario: "group-protocols", By: by,
+			About: "a regular expression subscribes to the topics whose names only begin with a match",
+			Edits: []Edit{{"broker/group/internal/consumer/pattern.go", "compile", "`)\\z`", "`)`"}},
+		},
+		{
+			Name: "pattern-matches-one-topic", Scenario: "consumer-groups", By: []string{"deadlines"},
+			About: "a regular expression subscribes only to the first topic that it matches",
+			Edits: []Edit{{"broker/group/internal/consumer/pattern.go", "Group.resolveIfDue", "if p.compiled.MatchString(names[0])", "if len(topics) == 0 && p.compiled.MatchString(names[0])"}},
+		},
+		{
 			Name: "first-partition-unassigned", Scenario: "consumer-groups", By: by,
 			About: "a member of a consumer group never receives the first partition of a topic",
 			Edits: []Edit{{"broker/group/internal/consumer/reconcile.go", "Group.nextProgress", "case kept.contains(p):", "case kept.contains(p), p.Index == 0:"}},

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/broker"
@@ -70,10 +71,11 @@ type Node struct {
 	Host string // "n1"
 	Disk *simfs.Disk
 
-	clock   *simclock.Machine
-	world   *World
-	streams simcore.Streams
-	dirs    []string
+	clock     *simclock.Machine
+	clockLead atomic.Int64 // in ns; see ClockLeadMax
+	world     *World
+	streams   simcore.Streams
+	dirs      []string
 
 	mu      sync.Mutex
 	cfg     NodeConfig
@@ -417,7 +419,13 @@ func (n *Node) SetClock(change func(*simclock.Machine)) {
 	n.world.Trace(n.Host, fmt.Sprintf("clock drift-ppm=%d resolution-ns=%d", ppm, resolution))
 }
 
+// ClockLeadMax returns the most by which the node's wall clock has been ahead of the true time.
+func (n *Node) ClockLeadMax() time.Duration {
+	return max(time.Duration(n.clockLead.Load()), n.clock.Error())
+}
+
 func (n *Node) reportClock() {
+	n.clockLead.Store(int64(n.ClockLeadMax()))
 	n.world.Event(history.Event{Kind: history.EventClock, Node: n.ID, SkewMs: n.clock.Error().Milliseconds()})
 }
 

@@ -6,6 +6,18 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 )
 
+// Started reports an attempt to take a backup. TimeMs becomes the time of its restore point.
+type Started struct{ TimeMs int64 }
+
+// Kind implements event.Event.
+func (Started) Kind() string { return "backup-started" }
+
+// Level returns slog.LevelDebug.
+func (Started) Level() slog.Level { return slog.LevelDebug }
+
+// Attrs implements event.Event.
+func (e Started) Attrs() []slog.Attr { return []slog.Attr{slog.Int64("time-ms", e.TimeMs)} }
+
 // Failed reports that a backup failed or does not cover all partitions.
 type Failed struct{ Err error }
 

@@ -96,6 +96,7 @@ func (c *coordinator) holdAll(brokers []int32, timeout time.Duration) (*instant,
 	body := func(int32) any { return request }
 	x := &instant{notes: map[kafka.TopicPartition]catalog.Note{}}
 	x.timeMs, _ = s.wall()
+	s.cfg.Events.Emit(Started{TimeMs: x.timeMs})
 	began := s.cfg.Clock.Mono()
 	var err error
 	for _, r := range callAll[struct{}](s, brokers, timeout, opHold, body) {

@@ -10,6 +10,13 @@ func backupEvents() []Event {
 	}
 	return []Event{
 		{
+			Name:    "backup-started",
+			Level:   "DEBUG",
+			Meaning: "The backup coordinator has started an attempt to take a backup.",
+			Attrs:   []Attr{{"time-ms", "the time of the restore point, if the attempt succeeds"}},
+			Action:  "None.",
+		},
+		{
 			Name:    "backup-failed",
 			Level:   "WARN",
 			Meaning: "A backup failed, or it does not cover all partitions. The coordinator keeps trying, and does not log every failure.",

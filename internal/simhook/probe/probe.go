@@ -131,7 +131,8 @@ type Inspector interface{ Inspect() Coordinator }
 // Coordinator is the state of a group coordinator or a transaction coordinator.
 type Coordinator struct {
 	Offsets      map[OffsetKey]Offset
-	Groups       map[string]Group // except the classic groups that are not stable
+	Groups       map[string]Group  // except the classic groups that are not stable
+	Types        map[string]string // of all groups
 	Transactions map[string]Transaction
 }
 

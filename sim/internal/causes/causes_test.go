@@ -39,14 +39,17 @@ func (p peer) Image() *metaimage.Image       { return p.image }
 func (p peer) Properties() []config.Property { return nil }
 func (p peer) Static() config.Map            { return nil }
 
-func (s *script) Now() time.Time                 { return s.now }
-func (s *script) Latest() time.Time              { return s.now }
-func (s *script) Image() *metaimage.Image        { return s.image }
-func (s *script) Properties() []config.Property  { return nil }
-func (s *script) Static() config.Map             { return nil }
-func (s *script) Coordinator() probe.Coordinator { return probe.Coordinator{Groups: s.groups} }
-func (s *script) Producers() []probe.Producer    { return s.producers }
-func (s *script) wait(d time.Duration)           { s.now = s.now.Add(d) }
+func (s *script) Now() time.Time                { return s.now }
+func (s *script) Latest() time.Time             { return s.now }
+func (s *script) Image() *metaimage.Image       { return s.image }
+func (s *script) Properties() []config.Property { return nil }
+func (s *script) Static() config.Map            { return nil }
+func (s *script) Producers() []probe.Producer   { return s.producers }
+func (s *script) wait(d time.Duration)          { s.now = s.now.Add(d) }
+
+func (s *script) Coordinator() probe.Coordinator {
+	return probe.Coordinator{Groups: s.groups, Types: map[string]string{"g": s.groups["g"].Type}}
+}
 
 var topicID = kafka.UUID{1}
 
@@ -241,8 +244,24 @@ func (s *script) join(then func(req kmsg.Request)) {
 // reject lets the coordinator handle a request while it has a member in a group.
 func (s *script) reject(group string, m probe.Member, req kmsg.Request, resp kmsg.Response) {
 	s.groups = map[string]probe.Group{group: {Members: map[string]probe.Member{"m": m}}}
+	s.coordinate(req, resp)
+}
+
+// rebalance lets m join a consumer group in epoch 5 that has t-0 as a classic member. After a change, it must rejoin.
+func (s *script) rebalance(change func(*probe.Member)) {
+	s.exchange(&kmsg.JoinGroupRequest{Group: "g", MemberID: "m"}, &kmsg.JoinGroupResponse{MemberID: "m", Generation: 5})
+	m := probe.Member{Epoch: 5, Subscription: "t", Assigned: []probe.Partition{{TopicID: topicID}}}
+	s.wait(time.Millisecond)
+	change(&m)
+	s.groups = map[string]probe.Group{"g": {Type: "consumer", Epoch: 5, Members: map[string]probe.Member{"m": m}}}
+	s.coordinate(&kmsg.HeartbeatRequest{Group: "g", MemberID: "m", Generation: 5}, &kmsg.HeartbeatResponse{ErrorCode: int16(kafka.ErrRebalanceInProgress)})
+}
+
+// coordinate is like exchange, but shows both messages to the coordinator's observer.
+func (s *script) coordinate(req kmsg.Request, resp kmsg.Response) {
 	s.conn.Request(0, req)
 	s.replicas[1].Handling(req)
+	s.replicas[1].Responding(req, resp)
 	s.conn.Response(0, resp)
 }
 
@@ -531,10 +550,21 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			req.TransactionID = new("x")
 			s.respond(req, kafka.ErrNotEnoughReplicas)
 		},
-		"no-cause: member of a deleted group": func(s *script, caused bool) {
-			s.heartbeat("m", 0, kafka.ErrNone)
-			s.Trace("n1", "group-deleted group="+choose(caused, "other", "g"))
-			s.exchange(&kmsg.JoinGroupRequest{Group: "g"}, &kmsg.JoinGroupResponse{ErrorCode: int16(kafka.ErrInconsistentGroupProtocol)})
+		"no-cause: group that a classic member may join": func(s *script, caused bool) {
+			s.groups = map[string]probe.Group{"g": {Type: choose(caused, "share", "consumer")}}
+			s.coordinate(&kmsg.JoinGroupRequest{Group: "g"}, &kmsg.JoinGroupResponse{ErrorCode: int16(kafka.ErrInconsistentGroupProtocol)})
+		},
+		"no-cause: classic member in the group's epoch": func(s *script, caused bool) {
+			s.rebalance(func(m *probe.Member) { m.Epoch = choose[int32](caused, 4, 5) })
+		},
+		"no-cause: classic member that has all partitions": func(s *script, caused bool) {
+			s.rebalance(func(m *probe.Member) { m.Assigned = choose(caused, nil, m.Assigned) })
+		},
+		"no-cause: migration of another group": func(s *script, caused bool) {
+			s.rebalance(func(*probe.Member) { s.Trace("n1", "group-migrated group="+choose(caused, "g", "other")) })
+		},
+		"no-cause: deletion of another topic": func(s *script, caused bool) {
+			s.rebalance(func(*probe.Member) { s.apply(&metarecord.RemoveTopic{TopicID: choose(caused, topicID, kafka.UUID{3})}) })
 		},
 		"no-cause: live session": func(s *script, caused bool) {
 			s.heartbeat("m", 0, kafka.ErrNone)

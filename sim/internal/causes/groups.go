@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"reflect"
@@ -210,35 +211,16 @@ func unsynced(f *failure) bool {
 	return x == nil || x.key == kmsg.JoinGroup
 }
 
-// mixedTypes holds if clients have used the group with another protocol than that of the request. A downgrade
-// ends that for the members that join afterwards.
-func mixedTypes(f *failure) bool {
-	own := f.exchange
-	if !f.is(heartbeats...) && f.key != kmsg.JoinGroup {
-		own = f.lastOfMember((*exchange).joins)
-	}
-	return f.since(max(f.deletedAt(), f.downgradedBefore(own)), f.byGroup[f.group], func(x *exchange) bool {
-		return x.joins() && (own == nil || x.key != own.key) || own != nil && own.key == kmsg.ShareGroupHeartbeat && x.is(commits...) ||
-			x.key == kmsg.AlterShareGroupOffsets && (own == nil || own.key != kmsg.ShareGroupHeartbeat)
-	})
+// migrated holds if the group has changed its protocol since the member joined. That ends the waiting requests of
+// classic members, and a downgrade starts a new generation.
+func migrated(f *failure) bool {
+	return f.logged(cmp.Or(f.lastOfMember((*exchange).joins), f.exchange).sent, "group-migrated", "group="+f.group+" ")
 }
 
-// downgradedBefore returns when the group last became a classic group before a JoinGroup request, or 0.
-func (f *failure) downgradedBefore(join *exchange) time.Duration {
-	if join == nil || join.key != kmsg.JoinGroup {
-		return 0
-	}
-	return f.changedAt("group-migrated", join.sent, "group="+f.group+" from=consumer ")
-}
-
-// deletedAt returns when the group was last deleted before the request, or 0.
+// deletedAt returns when the coordinator last deleted the group before the request. It returns 0 if it has not, or if a
+// later load may have undone that.
 func (f *failure) deletedAt() time.Duration {
-	return f.changedAt("group-deleted", f.sent, "group="+f.group+" ")
-}
-
-// changedAt is like latest for a change by the failure's coordinator. It returns 0 if a later load may have undone the change.
-func (f *failure) changedAt(kind string, to time.Duration, text string) time.Duration {
-	at := f.latest(kind, f.node, to, text)
+	at := f.latest("group-deleted", f.node, f.sent, "group="+f.group+" ")
 	if f.loadedSince(f.log(), at) {
 		return 0
 	}

@@ -1,12 +1,16 @@
 package causes
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
@@ -17,6 +21,7 @@ import (
 type roster struct {
 	At     time.Duration
 	Groups map[string]probe.Group
+	Types  map[string]string // of all groups
 }
 
 // hold is the time from a coordinator's receipt of a JoinGroup or SyncGroup request until its response.
@@ -26,22 +31,35 @@ type hold struct {
 	From, To      time.Duration
 }
 
-// dependsOnMembers reports whether a request may be rejected because its group has members.
-func dependsOnMembers(req kmsg.Request) bool {
+// dependsOnGroup reports whether a request may be rejected because of its group's members or type.
+func dependsOnGroup(req kmsg.Request) bool {
 	switch r := req.(type) {
+	case *kmsg.ShareGroupHeartbeatRequest:
+		return r.MemberEpoch == 0
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return r.MemberEpoch == 0
 	case *kmsg.StreamsGroupHeartbeatRequest:
 		return r.MemberEpoch == 0
 	}
-	return slices.Contains(apis{kmsg.DeleteGroups, kmsg.OffsetDelete, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets}, kmsg.Key(req.Key()))
+	return slices.Contains(apis{kmsg.JoinGroup, kmsg.DeleteGroups, kmsg.OffsetDelete, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets}, kmsg.Key(req.Key()))
 }
 
-// recordRoster records the coordinator's groups, if they may decide a request.
-func (o *observer) recordRoster(req kmsg.Request) {
-	if o.alive() && dependsOnMembers(req) {
-		groups := o.source.Coordinator().Groups
-		o.record(func() { o.replica.Rosters = append(o.replica.Rosters, roster{o.log.stamp(), groups}) })
+// asksToRejoin reports whether a response has REBALANCE_IN_PROGRESS for a member that has joined.
+func asksToRejoin(resp kmsg.Response) bool {
+	switch r := resp.(type) {
+	case *kmsg.HeartbeatResponse:
+		return r.ErrorCode == int16(kafka.ErrRebalanceInProgress)
+	case *kmsg.SyncGroupResponse:
+		return r.ErrorCode == int16(kafka.ErrRebalanceInProgress)
+	}
+	return false
+}
+
+// recordRoster records the coordinator's groups, if they may decide a request. resp is nil before the response.
+func (o *observer) recordRoster(req kmsg.Request, resp kmsg.Response) {
+	if o.alive() && (dependsOnGroup(req) || asksToRejoin(resp)) {
+		c := o.source.Coordinator()
+		o.record(func() { o.replica.Rosters = append(o.replica.Rosters, roster{o.log.stamp(), c.Groups, c.Types}) })
 	}
 }
 
@@ -69,14 +87,85 @@ func (o *observer) endHold(req kmsg.Request) {
 	}
 }
 
-// hadGroup reports whether a condition holds for some state that the coordinator had of the group during the request.
-func (f *failure) hadGroup(holds func(probe.Group) bool) bool {
+// hadRoster reports whether a condition holds for some state of the coordinator during the request.
+func (f *failure) hadRoster(holds func(roster) bool) bool {
 	log := f.log()
 	return slices.ContainsFunc(f.Replicas, func(r *replica) bool {
-		return r.Node == f.node && r.of(log) && slices.ContainsFunc(r.Rosters, func(s roster) bool {
-			return f.sent <= s.At && s.At <= f.at && holds(s.Groups[f.group])
-		})
+		return r.Node == f.node && r.of(log) && slices.ContainsFunc(r.Rosters, func(s roster) bool { return f.sent <= s.At && s.At <= f.at && holds(s) })
 	})
+}
+
+// hadGroup is like hadRoster for the request's group.
+func (f *failure) hadGroup(holds func(probe.Group) bool) bool {
+	return f.hadRoster(func(s roster) bool { return holds(s.Groups[f.group]) })
+}
+
+// otherType holds if the group had a type that the request cannot join. Classic members may join a consumer group.
+func otherType(f *failure) bool {
+	fits := []string{"", groupTypes[f.key]}
+	if f.key == kmsg.JoinGroup {
+		fits = []string{"", "classic", "consumer"}
+	}
+	return f.hadRoster(func(s roster) bool { return !slices.Contains(fits, s.Types[f.group]) })
+}
+
+func inConsumerGroup(f *failure) bool {
+	return f.hadGroup(func(g probe.Group) bool { return g.Type == "consumer" })
+}
+
+// mustRejoin holds if a classic member of a consumer group has a step to take, which needs a JoinGroup request.
+func mustRejoin(f *failure) bool {
+	return f.hadGroup(func(g probe.Group) bool {
+		m, known := g.Members[f.member]
+		return known && g.Type == "consumer" && (m.Epoch < g.Epoch || len(m.Revoking) > 0 || f.mayReceive(g, m) || f.topicsChanged(g))
+	})
+}
+
+// mayReceive reports whether no member owns some partition to which a member subscribes.
+func (f *failure) mayReceive(g probe.Group, m probe.Member) bool {
+	var owned []probe.Partition
+	for _, other := range g.Members { //det:ok only searched
+		owned = slices.Concat(owned, other.Assigned, other.Revoking)
+	}
+	return f.sees(func(img *metaimage.Image) bool {
+		for name := range strings.SplitSeq(m.Subscription, ",") {
+			t := img.TopicByName(name)
+			for index := int32(0); t != nil && t.Partition(index) != nil; index++ {
+				if !slices.Contains(owned, probe.Partition{TopicID: t.ID, Index: index}) {
+					return true
+				}
+			}
+		}
+		return false
+	})
+}
+
+// topicsChanged reports whether the partitions or replicas of the group's topics have changed since the member joined.
+func (f *failure) topicsChanged(g probe.Group) bool {
+	joined, layouts := cmp.Or(f.lastOfMember((*exchange).joins), f.exchange), map[string]bool{}
+	differs := func(img *metaimage.Image) bool {
+		layouts[layoutOf(img, g)] = true
+		return len(layouts) > 1
+	}
+	return f.saw(joined.node, f.horizonOf(joined.node, joined.sent), joined.at, differs) || f.saw(f.node, f.horizon(), f.at, differs)
+}
+
+// layoutOf describes the topics that the members of a group name or own.
+func layoutOf(img *metaimage.Image, g probe.Group) string {
+	var lines []string
+	for name, t := range img.Topics() {
+		for _, m := range g.Members { //det:ok sorted below
+			owns := slices.ContainsFunc(m.Assigned, func(p probe.Partition) bool { return p.TopicID == t.ID })
+			if !owns && !slices.Contains(strings.Split(m.Subscription, ","), name) {
+				continue
+			}
+			for index, p := range t.Partitions() {
+				lines = append(lines, fmt.Sprint(t.ID, index, p.Replicas))
+			}
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
 }
 
 // rebalanceEnd returns the end of the last rebalance that the coordinator has started up to a time, or 0.

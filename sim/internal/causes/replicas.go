@@ -149,13 +149,13 @@ func (o *observer) Serving(loaded bool) {
 }
 
 func (o *observer) Handling(req kmsg.Request) {
-	o.recordRoster(req)
+	o.recordRoster(req, nil)
 	o.startHold(req)
 	o.Observer.Handling(req)
 }
 
 func (o *observer) Responding(req kmsg.Request, resp kmsg.Response) {
-	o.recordRoster(req)
+	o.recordRoster(req, resp)
 	o.endHold(req)
 	for _, id := range truth.Concurrent(req, resp) {
 		o.record(func() { o.log.Completing = append(o.log.Completing, line{At: o.log.stamp(), Text: strings.Clone(id)}) })

@@ -62,7 +62,7 @@ func ClusterSettings(draw *rand.Rand) world.Settings {
 	set := Settings(draw)
 	set.Properties = slices.DeleteFunc(set.Properties, func(p config.Property) bool { return p.Name == "offsets.topic.num.partitions" })
 	set.Properties = append(set.Properties, config.Property{Name: "offsets.topic.num.partitions", Value: "1"})
-	set.Tuning.MetadataTrailingLen, set.Tuning.MetadataTrailingBytes = OneOf(draw, -1, 5, 0), OneOf[int64](draw, trailingBytesLeast, 1000, 0)
+	set.Tuning.MetadataTrailingLen, set.Tuning.MetadataTrailingBytes = OneOf(draw, -1, 5, 0), OneOf[int64](draw, -1, 1000, 0)
 	return set
 }
 
@@ -70,10 +70,6 @@ func ClusterSettings(draw *rand.Rand) world.Settings {
 func LAN(draw *rand.Rand) Net {
 	return Net{Delay: time.Duration(draw.IntN(1000)) * time.Microsecond, Jitter: time.Duration(1+draw.IntN(1000)) * time.Microsecond}
 }
-
-// trailingBytesLeast keeps two records for observers. Production keeps 1 MiB. With none, and a snapshot after
-// every record, the record that confirms a starting broker's fetch would remove the offset that it fetches.
-const trailingBytesLeast = 200
 
 // OneNode returns a single node with random settings.
 func OneNode(draw *rand.Rand) []world.NodeConfig {

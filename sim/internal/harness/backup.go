@@ -26,6 +26,19 @@ type driller = drill.Driller
 
 func resetStreak(d *driller) { d.Store.ResetStreak() }
 
+func backupStarted(d *driller, timeMs int64) { d.Store.Started(timeMs) }
+
+// attachDriller gives the drills the true time, and the lead of the nodes' clocks.
+func (r *run) attachDriller(d *driller) {
+	d.Store.TrueMs = func() int64 { return r.watch.Latest().UnixMilli() }
+	d.Ahead = func() (most time.Duration) {
+		for _, n := range r.world.Nodes() {
+			most = max(most, n.ClockLeadMax())
+		}
+		return most
+	}
+}
+
 // pointsOf returns the bucket of the restore points, and whether the newest point may expire.
 func pointsOf(d *driller) (bucket *simstore.Bucket, lapses bool) { return d.Store.Points(), d.Lapses }
 

@@ -151,6 +151,7 @@ func showEvent(ledger *truth.Ledger, n *world.Node, e event.Event) {
 func (r *run) checkEvent(n *world.Node, e event.Event) {
 	showEvent(r.ledger, n, e)
 	r.noteShareSkip(n, e)
+	r.noteBackup(e)
 	switch e := e.(type) {
 	case group.GroupDeleted:
 		if strings.HasSuffix(e.Reason, "has no offsets") { // clients record their own deletions

@@ -11,5 +11,7 @@ type driller struct{}
 const omitted = "the core guest cannot run a scenario with libraries"
 
 func resetStreak(*driller)                       { panic(omitted) }
+func backupStarted(*driller, int64)              { panic(omitted) }
+func (*run) attachDriller(*driller)              { panic(omitted) }
 func pointsOf(*driller) (*simstore.Bucket, bool) { panic(omitted) }
 func (*run) requireBackup(*driller)              { panic(omitted) }

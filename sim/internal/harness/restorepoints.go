@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/restorepoint"
 	"github.com/moldau/moldau/sim/world"
@@ -56,6 +57,18 @@ func (s *Stage) interruptBackups(store *world.Store) {
 		store.SetFaults(world.StoreFaults{Errors: 100})
 		s.World.Sleep(s.Between(500*time.Millisecond, 4*time.Second), s.Stop)
 		store.SetFaults(normal)
+	}
+}
+
+// noteBackup informs the checkers of the start of a backup, because the time of its restore point may be skewed.
+func (r *run) noteBackup(e event.Event) {
+	if e.Kind() != "backup-started" {
+		return
+	}
+	timeMs := e.Attrs()[0].Value.Int64()
+	r.ledger.BackupStarted(timeMs)
+	if r.plan.Driller != nil {
+		backupStarted(r.plan.Driller, timeMs)
 	}
 }
 

@@ -244,7 +244,10 @@ func (r *run) build() (err error) {
 	r.attachAim()
 	r.attachTrials()
 	r.world.WatchDisks(cleanings{r.ledger})
-	if !r.o.Checks.NoBeliefs && !r.plan.MeasuresMemory {
+	if r.plan.Driller != nil {
+		r.attachDriller(r.plan.Driller)
+	}
+	if !r.o.Checks.NoBeliefs {
 		r.metadata = snapshots.Watch(r.world, r.ledger.IsCorrupt, r.falseBelief)
 	}
 	r.shortenLag()

@@ -115,7 +115,7 @@ func (r *run) work() error {
 func (r *run) stage(injector *fault.Injector, stop <-chan struct{}) *Stage {
 	s := &Stage{
 		World: r.world, Topics: r.topics, Clients: r.hosts, Stop: stop, Injector: injector, CrashesOne: r.plan.CrashesOne,
-		FailingDisk: r.plan.FailingDisk, MayKeepCopy: r.mayKeepCopy,
+		FailingDisk: r.plan.FailingDisk, MayKeepCopy: r.mayKeepCopy, PackChecks: r.metadata.Pack,
 		DurableEnds: r.recordDurableEnds, Image: r.newestImage, Rotted: r.rotted, schedule: r.schedule,
 		Engine: func(seed uint64, episodes int) { r.exerciseEngine(seed, episodes, stop) },
 		Leave:  func(l history.Leftover) { r.leftovers = append(r.leftovers, l) },

@@ -113,9 +113,6 @@ type Plan struct {
 	// Diverges is set if the script often makes a leader lose records that it has appended. The nodes then take
 	// backups, which may have such records.
 	Diverges bool
-	// MeasuresMemory is set if the script checks that the heap does not grow. Metadata snapshots are then not compared
-	// with the log, because that check keeps the whole log in memory.
-	MeasuresMemory bool
 	// Driller is set if the nodes take backups.
 	Driller *driller
 	// Generated is set if the seed has chosen the features.
@@ -156,6 +153,8 @@ type Stage struct {
 	Discard func(n *world.Node, topic *workload.Topic, partition int32) error
 	// DurableEnds records the data that a node's in-sync replicas would have after a power loss.
 	DurableEnds func(n *world.Node)
+	// PackChecks frees the memory that the checkers can rebuild, and returns the bytes that they must keep.
+	PackChecks func() int64
 	// Leave adds a leftover for the checkers to evaluate at the end.
 	Leave func(history.Leftover)
 

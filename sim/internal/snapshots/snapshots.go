@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"reflect"
 	"slices"
 	"sync"
 
@@ -33,9 +34,19 @@ const (
 type Log struct {
 	mu      sync.Mutex
 	codecs  *batch.Codecs
+	synced  []syncedEntry
+	checked int64
+
+	// The remaining fields are derived from the first indexed elements of synced.
+	indexed int
 	entries map[raftmeta.SnapshotID][]*entry
 	written map[place]*entry // the latest
-	checked int64
+}
+
+// syncedEntry is a batch that a node has synced.
+type syncedEntry struct {
+	node  int32
+	batch []byte
 }
 
 // place is an end offset in the log of a node.
@@ -91,20 +102,44 @@ func (l *Log) Synced(node int32, write []byte, decrypt func([]byte) []byte) {
 
 // add records the data of a Raft entry. Only an entry that was proposed in its own term is part of the metadata log.
 func (l *Log) add(node int32, term uint64, data []byte) {
-	parsed, err := raftmeta.ParseEntry(bytes.Clone(data))
+	parsed, err := raftmeta.ParseEntry(data)
 	if err != nil || parsed.Term != term {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	b, _, err := metarecord.DecodeBatch(parsed.Batch, l.codecs)
+	l.synced = append(l.synced, syncedEntry{node, bytes.Clone(parsed.Batch)})
+}
+
+// Pack frees what the Log can derive again, and returns the bytes that it keeps.
+func (l *Log) Pack() (held int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.indexed, l.entries, l.written = 0, map[raftmeta.SnapshotID][]*entry{}, map[place]*entry{}
+	for _, s := range l.synced {
+		held += int64(cap(s.batch))
+	}
+	return held + int64(cap(l.synced))*int64(reflect.TypeFor[syncedEntry]().Size())
+}
+
+// endingWith returns the batches that may be the last one of an image. The caller holds the lock.
+func (l *Log) endingWith(img *metaimage.Image) []*entry {
+	for ; l.indexed < len(l.synced); l.indexed++ {
+		l.index(l.synced[l.indexed].node, l.synced[l.indexed].batch)
+	}
+	return l.entries[raftmeta.SnapshotID{EndOffset: img.Offset() + 1, Epoch: img.Epoch()}]
+}
+
+// index links a batch to the one that precedes it on a node.
+func (l *Log) index(node int32, raw []byte) {
+	b, _, err := metarecord.DecodeBatch(raw, l.codecs)
 	if err != nil {
 		return
 	}
 	id := raftmeta.SnapshotID{EndOffset: b.BaseOffset + int64(len(b.Records)), Epoch: b.Epoch}
-	i := slices.IndexFunc(l.entries[id], func(e *entry) bool { return bytes.Equal(e.raw, parsed.Batch) })
+	i := slices.IndexFunc(l.entries[id], func(e *entry) bool { return bytes.Equal(e.raw, raw) })
 	if i < 0 {
-		i, l.entries[id] = len(l.entries[id]), append(l.entries[id], &entry{Batch: b, raw: parsed.Batch})
+		i, l.entries[id] = len(l.entries[id]), append(l.entries[id], &entry{Batch: b, raw: raw})
 	}
 	e := l.entries[id][i]
 	if parent := l.written[place{node, b.BaseOffset}]; parent != nil && !slices.Contains(e.parents, parent) {
@@ -157,7 +192,7 @@ func (l *Log) Between(offset int64, img *metaimage.Image) (list []*metaimage.Ima
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var paths []*replayed
-	for _, e := range l.entries[raftmeta.SnapshotID{EndOffset: img.Offset() + 1, Epoch: img.Epoch()}] {
+	for _, e := range l.endingWith(img) {
 		paths = append(paths, e.replay()...)
 	}
 	i := slices.IndexFunc(paths, func(p *replayed) bool { return len(paths) == 1 || compare(img, p.img) == nil })
@@ -189,7 +224,7 @@ func (l *Log) Check(img *metaimage.Image) error {
 	defer l.mu.Unlock()
 	l.checked++
 	err := fmt.Errorf("no metadata log that starts at offset 0 has a batch that ends with offset %d in epoch %d", img.Offset(), img.Epoch())
-	for _, e := range l.entries[raftmeta.SnapshotID{EndOffset: img.Offset() + 1, Epoch: img.Epoch()}] {
+	for _, e := range l.endingWith(img) {
 		for _, want := range e.replay() {
 			err = compare(img, want.img)
 			if err == nil {

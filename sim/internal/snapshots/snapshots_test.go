@@ -50,6 +50,7 @@ func TestImagesMatchTheCommittedLog(t *testing.T) {
 		if (err == nil) != c.valid {
 			t.Errorf("%s: %v", name, err)
 		}
+		l.Pack()
 		steps := l.Between(-1, img)
 		if c.valid && (len(steps) != 2 || steps[0].Epoch() != 1) {
 			t.Errorf("%s: the %d steps are not those of the committed log", name, len(steps))

@@ -81,6 +81,14 @@ func (w *Watcher) Between(offset int64, img *metaimage.Image) []*metaimage.Image
 	return w.log.Between(offset, img)
 }
 
+// Pack is like Log.Pack.
+func (w *Watcher) Pack() int64 {
+	if w == nil {
+		return 0
+	}
+	return w.log.Pack()
+}
+
 // Checks adds to counts how many snapshots and images were compared.
 func (w *Watcher) Checks(counts map[string]int64) {
 	if w != nil {

@@ -38,6 +38,7 @@ type arrival struct {
 type view struct {
 	waiting  int // requests without a response
 	topics   []string
+	pattern  *string
 	assigned []probe.Partition
 }
 
@@ -109,6 +110,9 @@ func (a *audience) noteResponse(who named, req kmsg.Request, resp kmsg.Response)
 	switch resp := resp.(type) {
 	case *kmsg.ConsumerGroupHeartbeatResponse:
 		req := req.(*kmsg.ConsumerGroupHeartbeatRequest)
+		if req.SubscribedTopicRegex != nil {
+			v.pattern = new(strings.Clone(*req.SubscribedTopicRegex))
+		}
 		v.takeBeat(resp.ErrorCode, req.MemberEpoch, req.SubscribedTopicNames, resp.Assignment != nil)
 		for i := 0; resp.Assignment != nil && i < len(resp.Assignment.Topics); i++ {
 			v.give(resp.Assignment.Topics[i].TopicID, resp.Assignment.Topics[i].Partitions)
@@ -120,7 +124,7 @@ func (a *audience) noteResponse(who named, req kmsg.Request, resp kmsg.Response)
 			v.give(resp.Assignment.TopicPartitions[i].TopicID, resp.Assignment.TopicPartitions[i].Partitions)
 		}
 	case *kmsg.JoinGroupResponse:
-		v.topics, v.assigned = nil, nil
+		v.topics, v.pattern, v.assigned = nil, nil, nil
 		if protocols := req.(*kmsg.JoinGroupRequest).Protocols; resp.ErrorCode == 0 && len(protocols) > 0 {
 			v = a.viewOf(named{who.group, resp.MemberID})
 			v.topics, v.assigned = subscriptionOf(string(protocols[0].Metadata)), nil
@@ -136,7 +140,7 @@ func (a *audience) noteResponse(who named, req kmsg.Request, resp kmsg.Response)
 // that has failed may still have taken effect.
 func (v *view) takeBeat(code int16, epoch int32, topics []string, assigns bool) {
 	if code != 0 || epoch < 0 {
-		v.topics, v.assigned = nil, nil
+		v.topics, v.pattern, v.assigned = nil, nil, nil
 		return
 	}
 	if topics != nil || epoch == 0 {
@@ -237,7 +241,14 @@ func (r *replica) seenBy(who named, g probe.Group) view {
 	if g.Type == classicGroup {
 		seen = view{topics: subscriptionOf(m.Subscription), assigned: assignmentOf(m.Assignment)}
 	}
+	seen.pattern = new("")
+	if g.Type == consumerGroup {
+		*seen.pattern = r.p.groups.details[who].pattern
+	}
 	v := r.audience.members[who]
+	if v != nil && v.waiting == 0 && v.pattern != nil {
+		seen.pattern = v.pattern
+	}
 	if v != nil && v.waiting == 0 && v.topics != nil {
 		seen.topics = v.topics
 	}
@@ -262,12 +273,13 @@ func (r *replica) wrongAssignment(id string, g probe.Group, opened int) string {
 		wanted, owned := false, false
 		for i, v := range views {
 			subscribes, owns := slices.Contains(v.topics, other.Topic), slices.ContainsFunc(v.assigned, other.is)
-			if owns && !subscribes && !r.p.groups.details[named{id, members[i]}].pattern {
-				return fmt.Sprintf("%q has %s and subscribes to %v", members[i], other.name, v.topics)
+			if owns && !subscribes && !r.p.ledger.patterns.match(*v.pattern, other.Topic) {
+				return fmt.Sprintf("%q has %s, but subscribes to %v and the expression %q", members[i], other.name, v.topics, *v.pattern)
 			}
 			wanted, owned = wanted || subscribes, owned || owns
 		}
-		// A share group assigns a partition only after its state is initialized, which has a deadline.
+		// A share group assigns a partition only after its state is initialized, and a regular expression is resolved
+		// in the background. Both have a deadline.
 		if wanted && !owned && g.Type != shareGroup && !r.p.ledger.cfg.Deleted(other.TopicID) {
 			return fmt.Sprintf("no member has %s: the members %q see %v, and the log has %v", other.name, members, views, g.Members)
 		}

@@ -2,7 +2,6 @@ package truth
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/moldau/moldau/sim/records"
@@ -34,16 +33,25 @@ type SavedLog struct {
 type commit struct {
 	prefix
 	serial int64 // of the latest batch of any partition
-	atMs   int64 // true time, or math.MaxInt64 if a clock had been changed
+	number int   // counts the rises of all partitions
 }
 
 // noteRise records a rise of the high watermark.
 func (p *partition) noteRise(hw prefix) {
-	c := commit{hw, p.ledger.serial, math.MaxInt64}
-	if len(p.ledger.jumps) == 0 {
-		c.atMs = p.ledger.cfg.NowMs()
+	p.ledger.riseCount++
+	p.rises = append(p.rises, commit{hw, p.ledger.serial, p.ledger.riseCount})
+}
+
+// BackupStarted records the start of a backup whose restore point would have a time. A clock may show a time twice.
+func (l *Ledger) BackupStarted(timeMs int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now := l.cfg.NowMs(); len(l.jumps) == 0 && timeMs > now {
+		l.cfg.Report("wrong-restore-point", fmt.Sprintf("a backup that starts at %d has the time %d, although all clocks are correct", now, timeMs))
 	}
-	p.rises = append(p.rises, c)
+	if _, known := l.backups[timeMs]; !known {
+		l.backups[timeMs] = l.riseCount
+	}
 }
 
 // CheckRestorePoint checks that each log of a restore point is a log that a leader had. Unless a log is stale, it must
@@ -68,8 +76,12 @@ func (l *Ledger) CheckRestorePoint(point *RestorePoint) {
 			newest = max(newest, tip.serial)
 		}
 	}
+	rises, started := l.backups[point.TimeMs]
+	if !started {
+		l.cfg.Report("wrong-restore-point", fmt.Sprintf("no backup has started at the time of the restore point %s", point.Name))
+	}
 	for _, p := range l.partitions {
-		due := p.committedBefore(newest, point.TimeMs)
+		due := p.committedBefore(newest, rises)
 		if !stale[p] && !saved[p].covers(due) && p.unclean < 0 && !l.cfg.Deleted(p.TopicID) {
 			p.violation("incomplete-restore-point", "the restore point %s ends at offset %d, but it must have the committed records below offset %d", point.Name, saved[p].end, due.end)
 		}
@@ -104,10 +116,10 @@ func (p *partition) tipOf(log *SavedLog) (tip *batch, why string) {
 }
 
 // committedBefore returns the records that were committed before the batch with a serial number was appended, or
-// before a time.
-func (p *partition) committedBefore(serial, atMs int64) prefix {
+// within the first rises.
+func (p *partition) committedBefore(serial int64, rises int) prefix {
 	for _, c := range slices.Backward(p.rises) {
-		if c.serial < serial || c.atMs < atMs {
+		if c.serial < serial || c.number <= rises {
 			return c.prefix
 		}
 	}

@@ -36,10 +36,11 @@ func TestRestorePoints(t *testing.T) {
 			expectAnomaly(t, c.want, func(t *testing.T, leader, follower *node) {
 				l := leader.ledger()
 				l.cfg.NowMs = func() int64 { return 1 }
+				l.ClockChanged(1)
 				follower.append(t, 0)
 				follower.sync()
 				leader.commit()
-				l.ClockChanged(1) // excuses only later commits
+				l.BackupStarted(2)
 				leader.append(t, 0)
 				follower.enter(1, true)
 				follower.append(t, 1)

@@ -100,7 +100,7 @@ func (l *Ledger) Coordinators() (list []Coordinator) {
 		}
 		c := &p.decided
 		c.advance(p.Topic, p.committed.last())
-		one := Coordinator{Node: r.Node, Groups: c.dueGroups(&l.contacts)}
+		one := Coordinator{Node: r.Node, Groups: c.dueGroups(l)}
 		for _, id := range slices.Sorted(maps.Keys(c.Transactions)) {
 			x := c.Transactions[id]
 			one.Transactions = append(one.Transactions, due.Transaction{
@@ -115,19 +115,19 @@ func (l *Ledger) Coordinators() (list []Coordinator) {
 }
 
 // dueGroups returns the groups, sorted by ID.
-func (c *coordination) dueGroups(seen *contacts) (list []*due.Group) {
+func (c *coordination) dueGroups(l *Ledger) (list []*due.Group) {
 	groups := map[string]*due.Group{}
 	for id, g := range c.Groups { //det:ok fills a map
-		groups[id] = &due.Group{Type: g.Type, Epoch: g.Epoch, Members: c.dueMembers(id, g, seen)}
+		groups[id] = &due.Group{Type: g.Type, Epoch: g.Epoch, Members: c.dueMembers(id, g, l)}
 	}
 	for key, o := range c.Offsets { //det:ok sorted below
 		g := cmp.Or(groups[key.Group], &due.Group{})
-		g.Offsets = append(g.Offsets, due.Offset{Topic: key.Topic, Partition: key.Partition, CommitMs: o.CommitMs, InUse: c.inUse(key)})
+		g.Offsets = append(g.Offsets, due.Offset{Topic: key.Topic, Partition: key.Partition, CommitMs: o.CommitMs, InUse: c.inUse(key, l.patterns)})
 		groups[key.Group] = g
 	}
 	for _, id := range slices.Sorted(maps.Keys(groups)) {
 		g := groups[id]
-		g.ID, g.Requests = id, seen.groups[id]
+		g.ID, g.Requests = id, l.contacts.groups[id]
 		slices.SortFunc(g.Offsets, func(a, b due.Offset) int {
 			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 		})
@@ -137,7 +137,7 @@ func (c *coordination) dueGroups(seen *contacts) (list []*due.Group) {
 }
 
 // inUse reports whether an offset is exempt from expiry (KIP-211, KIP-496).
-func (c *coordination) inUse(key probe.OffsetKey) bool {
+func (c *coordination) inUse(key probe.OffsetKey, compiled patterns) bool {
 	for pending := range c.written { //det:ok any match
 		if pending.Group == key.Group && pending.Topic == key.Topic && pending.Partition == key.Partition {
 			return true
@@ -145,7 +145,7 @@ func (c *coordination) inUse(key probe.OffsetKey) bool {
 	}
 	g, traits := c.Groups[key.Group], c.traits[key.Group]
 	for id := range g.Members { //det:ok any match
-		if c.details[named{key.Group, id}].pattern { // the coordinator's audit checks the expiry for regular expressions
+		if g.Type == consumerGroup && compiled.match(c.details[named{key.Group, id}].pattern, key.Topic) {
 			return true
 		}
 	}
@@ -153,12 +153,17 @@ func (c *coordination) inUse(key probe.OffsetKey) bool {
 	return len(g.Members) > 0 && (notConsumers || subscribes(g, key.Topic) || slices.Contains(traits.sources, key.Topic))
 }
 
-func (c *coordination) dueMembers(group string, g probe.Group, seen *contacts) (list []due.Member) {
+func (c *coordination) dueMembers(group string, g probe.Group, l *Ledger) (list []due.Member) {
 	for _, id := range slices.Sorted(maps.Keys(g.Members)) {
-		m := g.Members[id]
-		one := due.Member{ID: id, Epoch: m.Epoch, Contacts: seen.members[named{group, id}], RebalanceMs: float64(c.details[named{group, id}].rebalanceMs)}
+		m, more := g.Members[id], c.details[named{group, id}]
+		one := due.Member{ID: id, Epoch: m.Epoch, Contacts: l.contacts.members[named{group, id}], RebalanceMs: float64(more.rebalanceMs)}
 		if g.Type == consumerGroup || g.Type == shareGroup {
 			one.Topics = strings.Split(m.Subscription, ",")
+		}
+		for _, p := range l.partitions {
+			if g.Type == consumerGroup && l.patterns.match(more.pattern, p.Topic) {
+				one.Topics = append(one.Topics, p.Topic)
+			}
 		}
 		one.Assigned, one.Revoking = duePartitions(m.Assigned), duePartitions(m.Revoking)
 		list = append(list, one)

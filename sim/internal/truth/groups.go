@@ -2,6 +2,7 @@ package truth
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,8 +46,8 @@ type traits struct {
 
 // details holds the logged properties of a member that a probe.Member omits.
 type details struct {
-	pattern     bool // it subscribes with a regular expression
-	reconciling bool // it must revoke partitions, or waits for those that others revoke
+	pattern     string // its regular expression, or ""
+	reconciling bool   // it must revoke partitions, or waits for those that others revoke
 	rebalanceMs int32
 }
 
@@ -147,7 +148,7 @@ func (c *coordination) applyMember(kind int16, group, id string, value *kbin.Rea
 		m.Instance = text(value.CompactNullableString())
 		skipClient(value)
 		m.Subscription = strings.Join(readStrings(value), ",")
-		more.pattern, more.rebalanceMs = text(value.CompactNullableString()) != "", value.Int32()
+		more.pattern, more.rebalanceMs = text(value.CompactNullableString()), value.Int32()
 	case recordShareMember:
 		skipClient(value)
 		m.Subscription = strings.Join(readStrings(value), ",")
@@ -258,6 +259,17 @@ func subscribes(g probe.Group, topic string) bool {
 		}
 	}
 	return false
+}
+
+// patterns holds compiled regular expressions.
+type patterns map[string]*regexp.Regexp
+
+// match reports whether a member's regular expression matches the whole name of a topic (KIP-848).
+func (p patterns) match(pattern, topic string) bool {
+	if p[pattern] == nil {
+		p[pattern] = regexp.MustCompile(`^(?:` + pattern + `)$`) // the clients send only valid expressions
+	}
+	return p[pattern].MatchString(topic)
 }
 
 // comparableGroups returns the groups in the log that the coordinator's groups must match. A classic

@@ -60,10 +60,13 @@ type Ledger struct {
 	corrupt    map[string]bool      // by the name of the partition; "" means all
 	rots       []rot                // in the order of the faults
 	jumps      map[int32]int        // of each node's clock
+	riseCount  int                  // of all high watermarks
+	backups    map[int64]int        // riseCount at the start of each backup, by its time
 	decisions  map[decision][]located
 	forced     map[decision]bool // the aborts that an operator has requested
 	checks     map[string]int64
 	contacts   contacts
+	patterns   patterns
 }
 
 // registration is a broker with one of its broker epochs.
@@ -76,6 +79,7 @@ type registration struct {
 func New(cfg Config) *Ledger {
 	return &Ledger{
 		cfg: cfg, processes: map[registration]int{}, corrupt: map[string]bool{}, jumps: map[int32]int{},
+		backups: map[int64]int{}, patterns: patterns{},
 		decisions: map[decision][]located{}, forced: map[decision]bool{}, checks: map[string]int64{},
 	}
 }

@@ -15,8 +15,7 @@ import (
 	"github.com/moldau/moldau/sim/world"
 )
 
-// Backups takes backups under faults, and restores them. It has no clock faults, because the
-// drills compare the time of a restore point with the times of writes.
+// Backups takes backups under faults, and restores them.
 func Backups() harness.Scenario {
 	return harness.Scenario{
 		Name: "backup", Libraries: true,
@@ -24,7 +23,6 @@ func Backups() harness.Scenario {
 			"with all earlier writes, no gap in a chain of dependent writes, and whole transactions",
 		Plan: harness.Preset(func(g *harness.Generator) {
 			g.Topics = draws.ReplicatedTopics(g.Rand, 1, 3, 2)
-			g.Faults = g.Faults.Without(draws.ClockFaults[:]...)
 			if g.Rand.IntN(2) == 0 { // few outages, so that most cuts are whole
 				g.Faults = g.Swarm("net-delay", "net-spikes", "disk-slow", "kill")
 			}

@@ -36,7 +36,6 @@ func (c *combination) addBackup() {
 	if c.Store == nil {
 		objectstore.AddStore(c.Generator)
 	}
-	c.Faults = c.Faults.Without(draws.ClockFaults[:]...) // see backups
 	d := backup.BackUp(c.Generator)
 	d.Store.Watch(c.Store)
 	d.Ledger.Pause, d.Ledger.Tiered = draws.PaceLeast, c.Has("tiering")

@@ -53,7 +53,7 @@ func RepeatedCrashes() harness.Scenario {
 						draws.Member(d.Rand, "g", topics), draws.Member(d.Rand, "g", topics),
 					}
 				},
-				Script: crashRepeatedly, MeasuresMemory: true,
+				Script: crashRepeatedly,
 			}
 		},
 	}
@@ -69,7 +69,7 @@ func crashRepeatedly(s *harness.Stage) {
 		crashAtRandomCall(s, node)
 		if crashes++; crashes == attritionWarm {
 			s.World.Sleep(attritionQuiet, nil)
-			first = heapWithoutDisk(node)
+			first = heapWithoutDisk(s, node)
 		}
 		s.World.Sleep(time.Duration(s.Rand.Int64N(int64(attritionDown))), s.Stop)
 		if err := node.Start(); err != nil {
@@ -79,7 +79,7 @@ func crashRepeatedly(s *harness.Stage) {
 	dead.note(node)
 	node.Kill()
 	s.World.Sleep(attritionQuiet, nil)
-	last := heapWithoutDisk(node)
+	last := heapWithoutDisk(s, node)
 	s.World.Trace("inject", fmt.Sprintf("%d processes ended: %d bytes excluding the disk after %d, %d now", crashes, first, attritionWarm, last))
 	if crashes < attritionWarm {
 		return
@@ -127,12 +127,13 @@ func (r *remains) left(connections int) []history.Leftover {
 	}
 }
 
-// heapWithoutDisk returns the bytes of memory in use, excluding the contents of the disk. It
-// collects garbage twice to empty the pools.
-func heapWithoutDisk(n *world.Node) int64 {
+// heapWithoutDisk returns the bytes of memory in use, excluding the contents of the disk and the checkers' copy of
+// the metadata log. It collects garbage twice to empty the pools.
+func heapWithoutDisk(s *harness.Stage, n *world.Node) int64 {
+	checks := s.PackChecks()
 	runtime.GC()
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc) - n.Disk.Peek().HeldBytes()
+	return int64(m.HeapAlloc) - n.Disk.Peek().HeldBytes() - checks
 }
