@@ -54,6 +54,11 @@ func narrowedAllowances() []Plant {
 			Edits: []Edit{{logdirPath + "segfile/timestamps.go", "Reader.seekTime", "at == r.size || head.MaxTimestamp != e.Timestamp", "at < 0 && head.Count < 0"}},
 		},
 		{
+			Name: "busy-lane-never-ticks", Scenario: "everything", Conditions: "features=none,retention faults=none,disk-slow", By: []string{"deadlines"},
+			About: "a log directory writes no marks and removes no deleted segments while segments roll faster than its disk closes them",
+			Edits: []Edit{{logdirPath + "background.go", "background.loop", "b.timer.Reset(tickInterval)\nb.workDue()", "b.timer.Reset(tickInterval)"}},
+		},
+		{
 			Name: "shortened-epochs-trusted", Scenario: "storage-engine", By: beliefs,
 			About: "recovery trusts a leader epoch file that ends in the middle of an offset, and truncates an intact log",
 			Edits: []Edit{{logdirPath + "recovery/partition.go", "partition.readEpochs", `!bytes.HasSuffix(b, []byte("\n"))`, "!bytes.HasSuffix(b, nil)"}},
