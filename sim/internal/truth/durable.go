@@ -126,8 +126,8 @@ func (l *Ledger) CheckRecovered(claims []Claim, logs map[probe.Partition]Recover
 			continue // recovery may truncate the log at the corrupt batch
 		}
 		log, found := logs[p.Partition]
-		headless := c.durable.end == 0 && log.Start > 0 // a new log, of which only a later segment survives
-		emptied := log.End == 0 && r.mayHaveLost()      // the marks still describe the log that a fault has removed
+		headless := c.durable.end == 0 && log.Start > 0    // a new log, of which only a later segment survives
+		emptied := log.End == log.Start && r.mayHaveLost() // the marks still describe the log that a fault has removed
 		if log.Damaged && r.state.Synced && !r.closed && !headless && !emptied {
 			p.violation("damaged-by-power-loss", "a power loss now would make n%d classify its log as damaged, with offsets %d to %d", r.Node, log.Start, log.End)
 		}
