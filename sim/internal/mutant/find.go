@@ -9,6 +9,8 @@ import (
 	"go/types"
 	"path"
 	"strings"
+
+	"github.com/moldau/moldau/sim/internal/tokenedit"
 )
 
 // finder collects the mutants of one package.
@@ -31,11 +33,7 @@ func (f *finder) findInFile(file *ast.File, source []byte) {
 		if !ok || d.Body == nil || f.excludedFunction(d) {
 			continue
 		}
-		f.function = d.Name.Name
-		if d.Recv != nil {
-			receiver, _, _ := strings.Cut(strings.TrimPrefix(types.ExprString(d.Recv.List[0].Type), "*"), "[")
-			f.function = receiver + "." + f.function
-		}
+		f.function = tokenedit.Names(d)[0]
 		ast.Inspect(d.Body, f.visit)
 	}
 }

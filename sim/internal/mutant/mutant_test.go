@@ -13,12 +13,17 @@ import (
 	"testing"
 )
 
-func find(t *testing.T, source string) []Mutant {
+func must(t *testing.T, err error) {
 	t.Helper()
-	mutants, err := findInPackage(token.NewFileSet(), importer.Default(), "p", map[string][]byte{"broker/p/p.go": []byte(source)})
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func find(t *testing.T, source string) []Mutant {
+	t.Helper()
+	mutants, err := findInPackage(token.NewFileSet(), importer.Default(), "p", map[string][]byte{"broker/p/p.go": []byte(source)})
+	must(t, err)
 	return mutants
 }
 
@@ -33,12 +38,8 @@ func writeFiles(t *testing.T, root string, files map[string][]byte) {
 	t.Helper()
 	for name, text := range files {
 		name = filepath.Join(root, name)
-		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, text, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.MkdirAll(filepath.Dir(name), 0o755))
+		must(t, os.WriteFile(name, text, 0o644))
 	}
 }
 
@@ -47,14 +48,11 @@ func subject(t *testing.T) (root string, mutants []Mutant) {
 	t.Helper()
 	t.Setenv("GOWORK", "off")
 	source, err := os.ReadFile("testdata/subject.go.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	root = t.TempDir()
 	writeFiles(t, root, map[string][]byte{"go.mod": []byte("module github.com/moldau/moldau\n\ngo 1.26.0\n"), "broker/p/p.go": source})
-	if mutants, err = Load(t.Context(), root, []string{"broker"}); err != nil {
-		t.Fatal(err)
-	}
+	mutants, err = Load(t.Context(), root, []string{"broker"})
+	must(t, err)
 	return root, slices.DeleteFunc(mutants, func(m Mutant) bool { return strings.HasPrefix(m.ID, "p/main/") })
 }
 
@@ -71,13 +69,10 @@ func TestOperators(t *testing.T) {
 		t.Fatalf("mutants by operator: %v, want %v", operators, want)
 	}
 	files, err := Rewrite(root, mutants)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	writeFiles(t, root, files)
-	if _, err := goCommand(t.Context(), root, "build", "-trimpath", "-buildvcs=false", "-o", "subject", "./broker/p"); err != nil {
-		t.Fatal(err)
-	}
+	_, err = goCommand(t.Context(), root, "build", "-trimpath", "-buildvcs=false", "-o", "subject", "./broker/p")
+	must(t, err)
 	run := func(active ...int) (Infections, string) {
 		cmd := exec.Command(filepath.Join(root, "subject"))
 		cmd.Env = []string{"SIM_OPTIONS=" + Selection(len(mutants), active) + " other=1"}
@@ -104,15 +99,11 @@ import "testing"
 func TestBroken(t *testing.T) { filled(); t.Fail() }
 func TestClamp(t *testing.T) { if filled(); clamp(2) != 1 { t.Fail() } }`)})
 	files, err := Rewrite(root, mutants)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	j := openJournal(t, filepath.Join(root, "journal"), mutants)
 	var log strings.Builder
 	tests := Tests{Journal: j, Root: root, Files: files, Work: t.TempDir(), Workers: 1, Log: &log}
-	if err := tests.Do(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, tests.Do(t.Context()))
 	var caught []string
 	for n, m := range mutants {
 		if j.states[n].test != "" {

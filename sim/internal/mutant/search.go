@@ -7,8 +7,9 @@ import (
 	"io"
 	"math"
 	"slices"
-	"sync"
 	"time"
+
+	"github.com/moldau/moldau/sim/internal/pool"
 )
 
 const (
@@ -56,7 +57,7 @@ func (s *Search) Do(ctx context.Context) error {
 	busy := make([]bool, len(s.Journal.states)) // guarded by the journal's mutex
 	// A worker stops when the others hold all remaining mutants. Their runs may infect further
 	// mutants, so the last worker continues until nothing remains.
-	return parallel(ctx, s.Workers, func(ctx context.Context, worker int) error {
+	return pool.Each(ctx, s.Workers, s.Workers, func(ctx context.Context, worker, _ int) error {
 		for t := s.next(busy, nil); t != nil; t = s.next(busy, t) {
 			if err := s.try(ctx, worker, t); err != nil {
 				return err
@@ -74,22 +75,17 @@ func (s *Search) runBaseline(ctx context.Context) error {
 	for _, name := range s.Scenarios {
 		names = append(names, slices.Repeat([]string{name}, int(float64(s.Baseline)*s.emphasis(name))-s.Baseline)...)
 	}
-	jobs := make(chan Job, len(names))
+	var jobs []Job
 	for i, name := range names {
 		job := Job{Scenario: name, Seed: uint64(i + 1)}
 		if !slices.ContainsFunc(s.Journal.baseline, func(r *Run) bool { return r.Job == job }) {
-			jobs <- job
+			jobs = append(jobs, job)
 		}
 	}
-	close(jobs)
 	fmt.Fprintf(s.Log, "baseline: %d runs remain\n", len(jobs))
-	return parallel(ctx, s.Workers, func(ctx context.Context, worker int) error {
-		for job := range jobs {
-			if _, err := s.control(ctx, worker, job); err != nil {
-				return err
-			}
-		}
-		return nil
+	return pool.Each(ctx, s.Workers, len(jobs), func(ctx context.Context, worker, i int) error {
+		_, err := s.control(ctx, worker, jobs[i])
+		return err
 	})
 }
 
@@ -253,20 +249,4 @@ func (s *Search) share(m *state, scenario string) float64 {
 func (s *Search) priority(m *state, scenario string) float64 {
 	runs := s.Journal.scenarios[scenario]
 	return s.share(m, scenario) / float64(m.spent[scenario]+runs.cpu/time.Duration(runs.runs)+1)
-}
-
-// parallel calls work once for each worker and returns the first error, which cancels the others.
-func parallel(ctx context.Context, workers int, work func(ctx context.Context, worker int) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var wg sync.WaitGroup
-	for worker := range workers {
-		wg.Go(func() {
-			if err := work(ctx, worker); err != nil {
-				cancel(err)
-			}
-		})
-	}
-	wg.Wait()
-	return context.Cause(ctx)
 }

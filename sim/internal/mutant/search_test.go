@@ -15,9 +15,7 @@ import (
 func openJournal(t *testing.T, path string, mutants []Mutant) *Journal {
 	t.Helper()
 	j, err := OpenJournal(path, mutants)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { _ = j.Close() })
 	return j
 }
@@ -54,9 +52,7 @@ func fakeSearch(j *Journal) *Search {
 func report(t *testing.T, j *Journal) string {
 	t.Helper()
 	var b strings.Builder
-	if err := j.Report(&b); err != nil {
-		t.Fatal(err)
-	}
+	must(t, j.Report(&b))
 	return strings.Join(strings.Fields(b.String()), " ")
 }
 
@@ -68,9 +64,7 @@ func TestSearchPrefersHeavyScenarios(t *testing.T) {
 	s.Run = func(_ context.Context, _ int, job Job, active []int, _ time.Duration) (*Run, error) {
 		return &Run{Job: job, Active: active, CPU: time.Second, Infected: Infections{0: 1}}, nil
 	}
-	if err := s.Do(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Do(t.Context()))
 	if got := len(j.baseline); got != 3+9 {
 		t.Errorf("%d baseline runs, want 12", got)
 	}
@@ -82,9 +76,7 @@ func TestSearchPrefersHeavyScenarios(t *testing.T) {
 func TestSearch(t *testing.T) {
 	j := openJournal(t, filepath.Join(t.TempDir(), "journal"), fakeMutants)
 	s := fakeSearch(j)
-	if err := s.Do(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Do(t.Context()))
 	for n, m := range j.states {
 		switch caught := n == obvious || n == rare; {
 		case caught != (m.run != nil):
@@ -105,31 +97,21 @@ func TestSearch(t *testing.T) {
 func TestSearchResumes(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "journal")
 	first := openJournal(t, path, fakeMutants)
-	if err := fakeSearch(first).Do(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, fakeSearch(first).Do(t.Context()))
 	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, append(text, `{"survived":{"scen`...), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, os.WriteFile(path, append(text, `{"survived":{"scen`...), 0o644))
 	second := openJournal(t, path, fakeMutants)
 	s := fakeSearch(second)
 	s.Run = func(context.Context, int, Job, []int, time.Duration) (*Run, error) {
 		return nil, errors.New("a completed search ran another job")
 	}
-	if err := s.Do(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Do(t.Context()))
 	if a, b := report(t, first), report(t, second); a != b {
 		t.Errorf("the reports differ:\n%s\n%s", a, b)
 	}
 	s.Run, s.Budget = fakeRun, 2*s.Budget
-	if err := s.Do(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Do(t.Context()))
 	if spent := openJournal(t, path, fakeMutants).states[harmless].total; spent != s.Budget {
 		t.Errorf("a survivor has spent %s of the larger budget of %s", spent, s.Budget)
 	}

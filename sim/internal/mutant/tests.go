@@ -3,7 +3,6 @@ package mutant
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,10 +11,11 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/moldau/moldau/sim/internal/pool"
+	"github.com/moldau/moldau/sim/overlay"
 )
 
 const (
@@ -47,7 +47,13 @@ type Tests struct {
 
 // Do runs the tests of each mutant's package, followed by the tests of the enclosing packages.
 func (t *Tests) Do(ctx context.Context) error {
-	overlay, err := t.writeOverlay()
+	root, rootErr := filepath.Abs(t.Root)
+	work, workErr := filepath.Abs(t.Work)
+	if err := errors.Join(rootErr, workErr); err != nil {
+		return err
+	}
+	empty := overlay.Overlay{Files: map[string]string{}}
+	replacements, err := empty.With(root, t.Files).Write(work)
 	if err != nil {
 		return err
 	}
@@ -59,11 +65,8 @@ func (t *Tests) Do(ctx context.Context) error {
 		if len(tests) == 0 || len(t.remaining(dir, "")) == 0 {
 			continue
 		}
-		b := &testBinary{dir: filepath.Join(t.Root, dir), pkg: dir, total: len(t.Journal.mutants)}
-		if b.path, err = filepath.Abs(filepath.Join(t.Work, "package.test")); err != nil {
-			return err
-		}
-		if _, err := goCommand(ctx, t.Root, "test", "-c", "-vet=off", "-trimpath", "-overlay", overlay, "-o", b.path, "./"+dir); err != nil {
+		b := &testBinary{path: filepath.Join(work, "package.test"), dir: filepath.Join(t.Root, dir), pkg: dir, total: len(t.Journal.mutants)}
+		if _, err := goCommand(ctx, t.Root, "test", "-c", "-vet=off", "-trimpath", "-overlay", replacements, "-o", b.path, "./"+dir); err != nil {
 			return err
 		}
 		if err := t.runPackage(ctx, b); err != nil {
@@ -99,32 +102,6 @@ func (t *Tests) remaining(dir, binary string) (numbers []int) {
 	return numbers
 }
 
-// writeOverlay writes the rewritten files, and returns the value for the go command's -overlay.
-func (t *Tests) writeOverlay() (string, error) {
-	root, err := filepath.Abs(t.Root)
-	if err != nil {
-		return "", err
-	}
-	work, err := filepath.Abs(t.Work)
-	if err != nil {
-		return "", err
-	}
-	replace := map[string]string{}
-	for i, name := range sortedKeys(t.Files) {
-		file := filepath.Join(work, strconv.Itoa(i)+".txt")
-		replace[filepath.Join(root, filepath.FromSlash(name))] = file
-		if err := os.WriteFile(file, t.Files[name], 0o644); err != nil {
-			return "", err
-		}
-	}
-	text, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return "", err
-	}
-	overlay := filepath.Join(work, "overlay.json")
-	return overlay, os.WriteFile(overlay, text, 0o644)
-}
-
 // runPackage runs all tests of a binary.
 func (t *Tests) runPackage(ctx context.Context, b *testBinary) error {
 	program, err := os.ReadFile(b.path)
@@ -137,22 +114,8 @@ func (t *Tests) runPackage(ctx context.Context, b *testBinary) error {
 		return err
 	}
 	fmt.Fprintf(t.Log, "testing %d mutants with the %d tests of %s\n", len(t.remaining(b.pkg, hash)), len(names), b.pkg)
-	var mu sync.Mutex
-	take := func() (name string) {
-		mu.Lock()
-		defer mu.Unlock()
-		if len(names) > 0 {
-			name, names = names[0], names[1:]
-		}
-		return name
-	}
-	err = parallel(ctx, t.Workers, func(ctx context.Context, _ int) error {
-		for name := take(); name != ""; name = take() {
-			if err := t.runTest(ctx, b, name, t.remaining(b.pkg, hash)); err != nil {
-				return err
-			}
-		}
-		return nil
+	err = pool.Each(ctx, t.Workers, len(names), func(ctx context.Context, _, i int) error {
+		return t.runTest(ctx, b, names[i], t.remaining(b.pkg, hash))
 	})
 	if err != nil {
 		return err

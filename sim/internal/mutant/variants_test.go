@@ -65,17 +65,12 @@ func TestVariants(t *testing.T) {
 		{"c2a-16", variantOf("= caller()", "= -caller()")},
 	}
 	for n, c := range cases {
-		err := v.Add(n, c.files)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, v.Add(n, c.files))
 	}
 	writeFiles(t, root, v.Files())
 	writeFiles(t, root, map[string][]byte{"go.mod": []byte("module github.com/moldau/moldau\n\ngo 1.26.0\n")})
 	_, err := goCommand(t.Context(), root, "build", "-trimpath", "-buildvcs=false", "-o", "subject", "./p")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for n, c := range cases {
 		cmd := exec.Command(filepath.Join(root, "subject"))
 		cmd.Env = []string{"SIM_OPTIONS=" + Selection(len(cases), []int{n})}
@@ -89,10 +84,7 @@ func TestVariants(t *testing.T) {
 // A variant is rejected, and leaves nothing behind, if its change cannot be switched off.
 func TestUnsupportedVariants(t *testing.T) {
 	_, v := newVariants(t)
-	err := v.Add(0, variantOf("n int }", "n int; extra int }"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, v.Add(0, variantOf("n int }", "n int; extra int }")))
 	before := string(v.Files()["p/p.go"])
 	for want, pairs := range map[string][]string{
 		`"const limit = 3" is changed`:  {"limit = 3", "limit = 4", "list[0]", "list[1]"},
