@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/linearizability"
+	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/engine"
 )
 
@@ -35,7 +37,7 @@ type outcome struct {
 	job    job
 	guest  *engine.Guest
 	result engine.Result
-	output *output
+	output *output // not nil
 	report linearizability.Report
 	broken string // why the run is inconclusive, or ""
 	// differs is true if a second run of the seed produced different output.
@@ -75,15 +77,11 @@ func (r *outcome) verdict() string {
 func (r *outcome) line() string {
 	var virtual time.Duration
 	var events, faults, ops, acked int64
-	hash := "-"
-	if r.output != nil {
-		hash = r.output.hash
-		if d := r.output.done; d != nil {
-			virtual, events, faults, ops, acked = time.Duration(d.VirtualNs), d.Events, d.Faults, d.Ops, d.Acked
-		}
+	if d := r.output.done; d != nil {
+		virtual, events, faults, ops, acked = time.Duration(d.VirtualNs), d.Events, d.Faults, d.Ops, d.Acked
 	}
 	return fmt.Sprintf("seed=%d scenario=%s virtual=%s events=%d faults=%d ops=%d acked=%d trace=%s verdict=%s",
-		r.job.seed, r.job.scenario, virtual.Round(time.Second), events, faults, ops, acked, hash, r.verdict())
+		r.job.seed, r.job.scenario, virtual.Round(time.Second), events, faults, ops, acked, r.output.hash, r.verdict())
 }
 
 // runner executes runs.
@@ -99,14 +97,10 @@ type runner struct {
 
 // newRunner builds the guests for the scenarios of o, and writes any notes to out.
 func newRunner(ctx context.Context, o *options, kind string, out io.Writer) (*runner, error) {
-	k, note, err := engine.Choose(kind)
+	c, err := guestConfig(kind, out)
 	if err != nil {
 		return nil, err
 	}
-	if note != "" {
-		fmt.Fprintln(out, note)
-	}
-	c := engine.Config{Engine: k, Package: guestPackage, Dir: "."}
 	if strings.Contains(o.guest, "without=") {
 		c.Tags = []string{"explore"}
 	}
@@ -130,6 +124,24 @@ func newRunner(ctx context.Context, o *options, kind string, out io.Writer) (*ru
 	r.core = core
 	r.selections = selections
 	return r, nil
+}
+
+// guestConfig returns the plain build of the guest for the named engine, and writes any note to out.
+func guestConfig(kind string, out io.Writer) (engine.Config, error) {
+	k, note, err := engine.Choose(kind)
+	if note != "" {
+		fmt.Fprintln(out, note)
+	}
+	return engine.Config{Engine: k, Package: guestPackage, Dir: "."}, err
+}
+
+// buildRunner returns a runner for one special build of the guest.
+func buildRunner(ctx context.Context, o *options, c engine.Config) (*runner, error) {
+	guest, err := engine.Build(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return withGuest(o, guest)
 }
 
 func withGuest(o *options, guest *engine.Guest) (*runner, error) {
@@ -269,7 +281,7 @@ func (r *runner) check(out *outcome) {
 		}
 		return
 	}
-	h, err := out.output.load()
+	h, err := history.Load(bytes.NewReader(out.output.history), history.Limits{})
 	if err != nil {
 		out.broken = err.Error()
 		return
@@ -281,9 +293,11 @@ func (r *runner) check(out *outcome) {
 	out.output.history = nil
 }
 
+// takeFunc receives an outcome, and reports whether the runs continue. An error also ends them.
+type takeFunc func(*outcome) (more bool, err error)
+
 // each runs jobs in parallel and passes the outcomes to take sequentially, in order of completion.
-// It stops when take returns false.
-func (r *runner) each(ctx context.Context, jobs []job, take func(*outcome) bool) error {
+func (r *runner) each(ctx context.Context, jobs []job, take takeFunc) error {
 	return r.draw(ctx, func() (j job, ok bool) {
 		if len(jobs) == 0 {
 			return j, false
@@ -295,7 +309,7 @@ func (r *runner) each(ctx context.Context, jobs []job, take func(*outcome) bool)
 
 // draw is like each, but gets the jobs from next until that returns false. It never calls next and
 // take concurrently.
-func (r *runner) draw(ctx context.Context, next func() (job, bool), take func(*outcome) bool) error {
+func (r *runner) draw(ctx context.Context, next func() (job, bool), take takeFunc) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var (
@@ -304,7 +318,7 @@ func (r *runner) draw(ctx context.Context, next func() (job, bool), take func(*o
 		ended bool
 		first error
 	)
-	for range min(r.o.jobs, max(runtime.NumCPU(), 1)*4) {
+	for range min(r.o.jobs, runtime.NumCPU()*4) {
 		wg.Go(func() {
 			for {
 				mu.Lock()
@@ -318,12 +332,12 @@ func (r *runner) draw(ctx context.Context, next func() (job, bool), take func(*o
 				}
 				out, err := r.run(ctx, j)
 				mu.Lock()
-				switch {
-				case ended:
-				case err != nil:
-					first, ended = err, true
-				case !take(out):
-					ended = true
+				if !ended {
+					more := false
+					if err == nil {
+						more, err = take(out)
+					}
+					first, ended = err, err != nil || !more
 				}
 				if ended {
 					cancel()

@@ -46,9 +46,7 @@ func splitBlind(o *options, plants []plant.Plant) (s *blindSweep, known []plant.
 	if !o.named {
 		s.o.scenarios = scenario.All()
 	}
-	if len(o.seeds) == 0 {
-		s.o.seeds = randomSeeds(blindSeeds)
-	}
+	s.o.seeds = o.seedsOr(randomSeeds(blindSeeds))
 	if !strings.Contains(o.guest, "ending=") {
 		s.o.guest = strings.TrimSpace(o.guest + " " + replay.Reduction{Ending: replay.Mixed}.String())
 	}
@@ -56,13 +54,7 @@ func splitBlind(o *options, plants []plant.Plant) (s *blindSweep, known []plant.
 }
 
 // randomSeeds returns n consecutive seeds.
-func randomSeeds(n int) (seeds []uint64) {
-	first := 1 + rand.Uint64N(blindSeedMax)
-	for i := range uint64(n) {
-		seeds = append(seeds, first+i)
-	}
-	return seeds
-}
+func randomSeeds(n int) []uint64 { return seedsFrom(1+rand.Uint64N(blindSeedMax), n) }
 
 // run searches for each bug, prints the results and returns the number of bugs that it missed.
 func (s *blindSweep) run(ctx context.Context, sound *runner, out io.Writer) (missed int, err error) {
@@ -78,7 +70,7 @@ func (s *blindSweep) run(ctx context.Context, sound *runner, out io.Writer) (mis
 		if err != nil {
 			return missed, err
 		}
-		h := blindHunt{plant: p, without: sound.run, options: s.o.guest, budget: s.o.budget, cpuMeter: newCPUMeter(ownCPU)}
+		h := blindHunt{plant: p, without: sound.run, options: s.o.guest, budget: s.o.budget, cpuMeter: newCPUMeter()}
 		err = h.run(ctx, r, jobs)
 		r.close()
 		if err != nil {
@@ -115,15 +107,10 @@ func (h *blindHunt) run(ctx context.Context, r *runner, jobs []job) error {
 	for i := range jobs {
 		jobs[i].options = h.plant.Options(h.options)
 	}
-	var failed error
-	err := r.each(ctx, jobs, func(x *outcome) bool {
-		failed = h.take(ctx, x)
-		return failed == nil && h.found == nil && h.spent < h.budget
+	return r.each(ctx, jobs, func(x *outcome) (bool, error) {
+		err := h.take(ctx, x)
+		return h.found == nil && h.spent < h.budget, err
 	})
-	if failed != nil {
-		return failed
-	}
-	return err
 }
 
 // take evaluates a run with the planted bug. A run that exceeds the budget does not count.

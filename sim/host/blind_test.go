@@ -2,12 +2,10 @@ package main
 
 import (
 	"context"
-	"io"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/sim/engine"
 	"github.com/moldau/moldau/sim/plant"
 	"github.com/moldau/moldau/sim/scenario"
@@ -15,7 +13,7 @@ import (
 
 func TestBlindSearchEvaluatesRuns(t *testing.T) {
 	const failsAnyway = 13
-	violation := linearizability.Report{Verdicts: []linearizability.Verdict{{Status: linearizability.StatusViolation, Checker: "groups"}}}
+	violation := violationOf("groups")
 	sound := func(_ context.Context, j job) (*outcome, error) {
 		x := &outcome{job: j, result: engine.Result{CPU: time.Second}}
 		if j.seed == failsAnyway {
@@ -43,11 +41,7 @@ func TestBlindSearchEvaluatesRuns(t *testing.T) {
 
 // A plant without a scenario gets a blind search, whose first runs cover every scenario.
 func TestBlindSearchCoversAllScenarios(t *testing.T) {
-	o, err := parseOptions(nil, io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, known := splitBlind(o, []plant.Plant{{Name: "known", Scenario: "mixed"}, {Name: "unknown"}})
+	s, known := splitBlind(parsed(t), []plant.Plant{{Name: "known", Scenario: "mixed"}, {Name: "unknown"}})
 	if len(known) != 1 || len(s.plants) != 1 || s.plants[0].Name != "unknown" {
 		t.Fatalf("blind %v, known %v", s.plants, known)
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"time"
 
@@ -33,22 +32,15 @@ func runCI(ctx context.Context, o *options, out io.Writer) (int, error) {
 		return exitBroken, err
 	}
 	o.spread, o.scenarios = true, scenario.All()
-	if len(o.seeds) == 0 {
-		for seed := range uint64(ciSeeds) {
-			o.seeds = append(o.seeds, seed+1)
-		}
-	}
-	first, note, err := engine.Choose(o.engine)
+	o.seeds = o.seedsOr(seedsFrom(1, ciSeeds))
+	first, err := guestConfig(o.engine, out)
 	if err != nil {
 		return exitBroken, err
 	}
-	if note != "" {
-		fmt.Fprintln(out, note)
-	}
 	o.durations = ciDurations()
 	jobs := firstAgain(o.jobsOf())
-	status, err := runOn(ctx, o, first.String(), jobs, out)
-	if err != nil || status != exitOK || first == engine.Wasm || o.engine != "" {
+	status, err := runOn(ctx, o, first.Engine.String(), jobs, out)
+	if err != nil || status != exitOK || first.Engine == engine.Wasm || o.engine != "" {
 		return status, err
 	}
 	var again []job

@@ -11,20 +11,12 @@ import (
 // to no commit if the broker has uncommitted changes.
 func TestBrokerCommit(t *testing.T) {
 	t.Chdir(t.TempDir())
-	write := func(path, text string) {
-		t.Helper()
-		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	write := func(path, text string) { writeFile(t, ".", path, text) }
 	git := func(args ...string) {
 		t.Helper()
 		if out, err := exec.Command("git", append([]string{"-c", "user.name=a", "-c", "user.email=a@example.com"}, args...)...).CombinedOutput(); err != nil {
 			t.Fatalf("git %v: %v: %s", args, err, out)
 		}
-	}
-	if err := os.Mkdir("broker", 0o755); err != nil {
-		t.Fatal(err)
 	}
 	write("README.md", "one")
 	write("broker/a.go", "one")
@@ -47,9 +39,7 @@ func TestBrokerCommit(t *testing.T) {
 	if brokerCommit() != first+"-changed" {
 		t.Errorf("with a new file: %s, want %s-changed", brokerCommit(), first)
 	}
-	if err := os.Remove("broker/b.go"); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove("broker/b.go"))
 	write("broker/a.go", "two")
 	if brokerCommit() != first+"-changed" {
 		t.Errorf("with another broker: %s, want %s-changed", brokerCommit(), first)

@@ -44,10 +44,7 @@ func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 		return exitBroken, err
 	}
 	defer r.close()
-	c := &comparison{r: r, out: out, budget: compareBudgetDefault}
-	if o.budgeted {
-		c.budget = o.budget
-	}
+	c := &comparison{r: r, out: out, budget: o.budgetOr(compareBudgetDefault)}
 	sample, err := c.blind(ctx, "sample", c.budget/2)
 	if err != nil {
 		return exitBroken, err

@@ -1,19 +1,17 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/moldau/moldau/sim/engine"
 )
 
 // The packages that are instrumented for coverage. The guest's main package must be among them, or
@@ -32,18 +30,12 @@ func runCoverage(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if len(o.seeds) == 0 {
 		return exitBroken, errors.New("no seeds: make sim-coverage SEEDS=1-100")
 	}
-	kind, note, err := engine.Choose(o.engine)
+	c, err := guestConfig(o.engine, out)
 	if err != nil {
 		return exitBroken, err
 	}
-	if note != "" {
-		fmt.Fprintln(out, note)
-	}
-	guest, err := engine.Build(ctx, engine.Config{Engine: kind, Package: guestPackage, Dir: ".", Cover: []string{coveredPrefix + "/...", countedMain}})
-	if err != nil {
-		return exitBroken, err
-	}
-	r, err := withGuest(o, guest)
+	c.Cover = []string{coveredPrefix + "/...", countedMain}
+	r, err := buildRunner(ctx, o, c)
 	if err != nil {
 		return exitBroken, err
 	}
@@ -64,12 +56,11 @@ func runCoverage(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if text, err := merge.CombinedOutput(); err != nil {
 		return exitBroken, fmt.Errorf("cannot merge coverage data: %w\n%s", err, text)
 	}
-	f, err := os.Open(profile)
+	text, err := os.ReadFile(profile)
 	if err != nil {
 		return exitBroken, err
 	}
-	defer f.Close()
-	blocks, err := readBlocks(f)
+	blocks, err := readBlocks(string(text))
 	if err != nil {
 		return exitBroken, err
 	}
@@ -104,72 +95,52 @@ type block struct {
 }
 
 // readBlocks reads a coverage profile: "file:line.column,line.column statements count".
-func readBlocks(from io.Reader) (blocks []block, err error) {
-	s := bufio.NewScanner(from)
-	for n := 1; s.Scan(); n++ {
-		line := s.Text()
-		if strings.HasPrefix(line, "mode:") {
+func readBlocks(profile string) (blocks []block, err error) {
+	for line := range strings.Lines(profile) {
+		file, rest, _ := strings.Cut(line, ":")
+		if file == "mode" {
 			continue
 		}
-		var b block
-		var count, c1, c2 int
-		file, rest, ok := strings.Cut(line, ":")
-		b.file = file
-		if ok {
-			_, err = fmt.Sscanf(rest, "%d.%d,%d.%d %d %d", &b.first, &c1, &b.last, &c2, &b.statements, &count)
-		}
-		if !ok || err != nil {
-			return nil, fmt.Errorf("coverage profile: line %d: %q", n, line)
+		b := block{file: file}
+		var count, column int
+		_, err = fmt.Sscanf(rest, "%d.%d,%d.%d %d %d", &b.first, &column, &b.last, &column, &b.statements, &count)
+		if err != nil {
+			return nil, fmt.Errorf("coverage profile: invalid line %q", line)
 		}
 		b.reached = count > 0
 		blocks = append(blocks, b)
 	}
-	return blocks, s.Err()
+	return blocks, nil
 }
 
 // writeUnreached writes the unreached lines of each file and a total for each package.
 func writeUnreached(out io.Writer, blocks []block) {
-	slices.SortFunc(blocks, func(a, b block) int {
-		if c := strings.Compare(a.file, b.file); c != 0 {
-			return c
-		}
-		return a.first - b.first
-	})
-	type sum struct{ all, reached int }
-	packages := map[string]*sum{}
-	var names []string
-	file, ranges := "", []string(nil)
-	flush := func() {
-		if len(ranges) > 0 {
-			fmt.Fprintf(out, "%s: %s\n", file, strings.Join(ranges, " "))
-		}
-		ranges = nil
-	}
+	slices.SortFunc(blocks, func(a, b block) int { return a.first - b.first })
+	unreached := map[string][]string{} // ranges of lines, by file
+	packages := map[string][]block{}
 	for _, b := range blocks {
-		if b.file != file {
-			flush()
-			file = b.file
-		}
 		name := filepath.Dir(b.file)
-		if packages[name] == nil {
-			packages[name] = &sum{}
-			names = append(names, name)
+		packages[name] = append(packages[name], b)
+		if !b.reached {
+			unreached[b.file] = append(unreached[b.file], fmt.Sprintf("%d-%d", b.first, b.last))
 		}
-		packages[name].all += b.statements
-		if b.reached {
-			packages[name].reached += b.statements
-			continue
-		}
-		ranges = append(ranges, fmt.Sprintf("%d-%d", b.first, b.last))
 	}
-	flush()
-	total := sum{}
-	for _, name := range names {
-		p := packages[name]
-		total.all, total.reached = total.all+p.all, total.reached+p.reached
-		fmt.Fprintf(out, "%6.1f%% of %5d statements reached: %s\n", percent(p.reached, p.all), p.all, name)
+	for _, file := range slices.Sorted(maps.Keys(unreached)) {
+		fmt.Fprintf(out, "%s: %s\n", file, strings.Join(unreached[file], " "))
 	}
-	fmt.Fprintf(out, "%6.1f%% of %5d statements reached in total\n", percent(total.reached, total.all), total.all)
+	for _, name := range slices.Sorted(maps.Keys(packages)) {
+		fmt.Fprintf(out, "%s: %s\n", reachedShare(packages[name]), name)
+	}
+	fmt.Fprintf(out, "%s in total\n", reachedShare(blocks))
 }
 
-func percent(part, all int) float64 { return 100 * float64(part) / float64(max(all, 1)) }
+func reachedShare(blocks []block) string {
+	all, reached := 0, 0
+	for _, b := range blocks {
+		all += b.statements
+		if b.reached {
+			reached += b.statements
+		}
+	}
+	return fmt.Sprintf("%6.1f%% of %5d statements reached", 100*float64(reached)/float64(max(all, 1)), all)
+}

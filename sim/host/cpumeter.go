@@ -9,9 +9,7 @@ type cpuMeter struct {
 	counted time.Duration // the value of hostCPU that spent includes
 }
 
-func newCPUMeter(hostCPU func() time.Duration) *cpuMeter {
-	return &cpuMeter{hostCPU: hostCPU, counted: hostCPU()}
-}
+func newCPUMeter() *cpuMeter { return &cpuMeter{hostCPU: ownCPU, counted: ownCPU()} }
 
 // charge adds the CPU time of a run and its checks.
 func (m *cpuMeter) charge(x *outcome) {

@@ -1,14 +1,11 @@
 package main
 
 import (
-	"bytes"
-	"errors"
 	"testing"
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/sim/engine"
-	"github.com/moldau/moldau/sim/overlay"
 )
 
 // TestHundredsOfCrashes crashes hundreds of processes in one guest, under load and at random calls,
@@ -18,7 +15,6 @@ func TestHundredsOfCrashes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a guest")
 	}
-	t.Chdir("../..") // the guest is built from the module's root
 	for _, c := range []struct {
 		kind     engine.Kind
 		duration time.Duration
@@ -30,21 +26,12 @@ func TestHundredsOfCrashes(t *testing.T) {
 		t.Run(c.kind.String(), func(t *testing.T) {
 			if c.kind == engine.Wasm {
 				peer.Heavy(t)
+			} else {
+				nativeEngine(t)
 			}
-			o := &options{out: t.TempDir(), jobs: 1, events: eventsMaxDefault, reads: readsMaxDefault}
-			var out bytes.Buffer
-			r, err := newRunner(t.Context(), o, c.kind.String(), &out)
-			if errors.Is(err, overlay.ErrUnknownToolchain) {
-				peer.Skip(t, "native engine", err.Error())
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer r.close()
+			r := testRunner(t, engine.Config{Engine: c.kind})
 			done, err := r.run(t.Context(), job{seed: 1, scenario: "repeated-crashes", duration: c.duration})
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			if done.status() != exitOK {
 				t.Fatal(r.explain(done))
 			}

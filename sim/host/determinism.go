@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"time"
+
+	"github.com/moldau/moldau/sim/internal/pool"
 )
 
 // Defaults of `make sim-determinism`.
@@ -32,7 +35,7 @@ func runDeterminism(ctx context.Context, o *options, out io.Writer) (int, error)
 		if err != nil {
 			return exitBroken, err
 		}
-		differing, err := r.repeat(ctx, o, e.seeds, e.times, out)
+		differing, err := r.repeat(ctx, o.seedsOr(seedsFrom(1, e.seeds)), e.times, out)
 		r.close()
 		if err != nil {
 			return exitBroken, err
@@ -45,16 +48,10 @@ func runDeterminism(ctx context.Context, o *options, out io.Writer) (int, error)
 }
 
 // repeat runs each seed many times and returns the number of seeds whose runs differed.
-func (r *runner) repeat(ctx context.Context, o *options, count, times int, out io.Writer) (differing int, err error) {
-	seeds := o.seeds
-	if len(seeds) == 0 {
-		for seed := range uint64(count) {
-			seeds = append(seeds, seed+1)
-		}
-	}
+func (r *runner) repeat(ctx context.Context, seeds []uint64, times int, out io.Writer) (differing int, err error) {
 	began := time.Now()
 	for i, seed := range seeds {
-		j := job{seed: seed, scenario: o.scenarioOf(i, len(seeds)), duration: o.duration, options: o.guest}
+		j := job{seed: seed, scenario: r.o.scenarioOf(i, len(seeds)), duration: r.o.duration, options: r.o.guest}
 		difference, err := r.repeatOne(ctx, j, times)
 		if err != nil {
 			return differing, err
@@ -90,34 +87,17 @@ func (r *runner) repeatOne(ctx context.Context, j job, times int) (difference st
 		return "a broken run: " + first.broken, nil
 	}
 	defer os.Remove(first.result.Stdout)
-	results := make(chan error, r.o.jobs)
-	differences := make(chan string, times)
-	for worker := range r.o.jobs {
-		go func() {
-			for attempt := 1 + worker; attempt < times; attempt += r.o.jobs {
-				again, err := r.once(ctx, j, attempt)
-				if err != nil {
-					results <- err
-					return
-				}
-				if again.output.hash != first.output.hash {
-					d, err := firstDifference(first.result.Stdout, again.result.Stdout)
-					if err != nil {
-						results <- err
-						return
-					}
-					differences <- d
-				}
-				_ = os.Remove(again.result.Stdout)
-			}
-			results <- nil
-		}()
-	}
-	for range r.o.jobs {
-		if e := <-results; e != nil {
-			err = e
+	differences := make([]string, times-1)
+	err = pool.Each(ctx, r.o.jobs, len(differences), func(ctx context.Context, _, i int) error {
+		again, err := r.once(ctx, j, 1+i)
+		if err != nil {
+			return err
 		}
-	}
-	close(differences)
-	return <-differences, err
+		defer os.Remove(again.result.Stdout)
+		if again.output.hash != first.output.hash {
+			differences[i], err = firstDifference(first.result.Stdout, again.result.Stdout)
+		}
+		return err
+	})
+	return cmp.Or(differences...), err
 }

@@ -2,8 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 	"slices"
 	"testing"
@@ -13,10 +11,7 @@ import (
 )
 
 func TestSweepsGiveEveryScenarioSeveralDurations(t *testing.T) {
-	o, err := parseOptions([]string{"-scenario", "all", "-spread", "-seeds", fmt.Sprint("1-", ciSeeds)}, io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
+	o := parsed(t, "-scenario", "all", "-spread", "-seeds", fmt.Sprint("1-", ciSeeds))
 	o.durations = ciDurations()
 	seen, total := map[job]bool{}, time.Duration(0)
 	for _, j := range o.jobsOf() {
@@ -48,11 +43,7 @@ func TestContinuousIntegrationRunsEveryScenario(t *testing.T) {
 // argumentsIn returns the groups of the first match of a pattern in a script of the repository.
 func argumentsIn(t *testing.T, path, pattern string) []string {
 	t.Helper()
-	script, err := os.ReadFile("../../" + path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	match := regexp.MustCompile(pattern).FindStringSubmatch(string(script))
+	match := regexp.MustCompile(pattern).FindStringSubmatch(readSource(t, path))
 	if match == nil {
 		t.Fatalf("%s has no command that matches %s", path, pattern)
 	}
@@ -61,11 +52,7 @@ func argumentsIn(t *testing.T, path, pattern string) []string {
 
 func checkRunsEveryScenario(t *testing.T, args ...string) {
 	t.Helper()
-	o, err := parseOptions(args, io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	jobs := o.jobsOf()
+	jobs := parsed(t, args...).jobsOf()
 	for _, s := range scenario.All() {
 		if !slices.ContainsFunc(jobs, func(j job) bool { return j.scenario == s.Name }) {
 			t.Errorf("%v does not include %s", args, s.Name)

@@ -19,13 +19,9 @@ func TestBadEndings(t *testing.T) {
 		t.Skip("builds a guest")
 	}
 	kind, _, err := engine.Choose("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	guest, err := engine.Build(t.Context(), engine.Config{Engine: kind, Package: "./sim/selftest", Dir: "../.."})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, c := range []struct{ scenario, message, stack string }{
 		{"panic", "panic: planted", "main.init.func"},
 		{"deadlock", "all goroutines are asleep - deadlock!", "goroutine 1"},
@@ -36,9 +32,7 @@ func TestBadEndings(t *testing.T) {
 		t.Run(c.scenario, func(t *testing.T) {
 			o := &options{out: t.TempDir(), jobs: 1, duration: time.Minute}
 			r, err := withGuest(o, guest)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			defer r.close()
 			var out bytes.Buffer
 			status, err := r.batch(t.Context(), []job{{seed: 1, scenario: c.scenario, duration: time.Minute}}, true, &out)
@@ -46,9 +40,8 @@ func TestBadEndings(t *testing.T) {
 				t.Errorf("status %d, %v\n%s", status, err, out.String())
 			}
 			kept, err := os.ReadFile(filepath.Join(o.out, c.scenario+"-1", failureFile))
-			if err != nil || !strings.Contains(string(kept), c.message) || !strings.Contains(string(kept), c.stack) || !strings.Contains(string(kept), "replay: ") {
-				t.Errorf("%v, want %q and %q in\n%s", err, c.message, c.stack, kept)
-			}
+			must(t, err)
+			wantTexts(t, string(kept), c.message, c.stack, "replay: ")
 			if kind == engine.Native {
 				mustReplay(t, filepath.Join(o.out, c.scenario+"-1", gdbFile), string(kept))
 			}
@@ -60,13 +53,10 @@ func TestBadEndings(t *testing.T) {
 func mustReplay(t *testing.T, file, record string) {
 	t.Helper()
 	commands, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, name := range []string{"SIM_SEED", "SIM_SCENARIO", "SIM_DURATION_MS", "SIM_EVENTS_MAX", "SIM_READS_MAX", "SIM_OPTIONS"} {
-		if !strings.Contains(string(commands), "set environment "+name+"=") || !strings.Contains(record, "\n  "+name+"=") {
-			t.Errorf("%s is missing in\n%s\nor in\n%s", name, commands, record)
-		}
+		wantTexts(t, string(commands), "set environment "+name+"=")
+		wantTexts(t, record, "\n  "+name+"=")
 	}
 }
 
@@ -88,19 +78,10 @@ func TestBudgets(t *testing.T) {
 		{"-reads 1000", exitBroken, []string{"more than 1000 clock reads after ", "world.(*Meter).Now(", "harness.Run("}},
 		{"", exitOK, []string{"cluster   1 node (1 broker, 1 controller)\n", "checks    log-order, ", "skipped   causes: off", "TIMELINE=1", "verdict=ok"}},
 	} {
-		var out, errs bytes.Buffer
-		args := append([]string{"run", "-seeds", "1", "-scenario", "retry-after-deletion", "-duration", "10s", "-out", dir, "-options", "faults=none"}, strings.Fields(c.args)...)
-		if status := host(t.Context(), args, &out, &errs); status != c.status {
-			t.Errorf("%s: status %d, want %d\n%s", c.args, status, c.status, errs.String())
-		}
+		runHost(t, dir, "run -seeds 1 -scenario retry-after-deletion -duration 10s -options faults=none "+c.args, c.status, c.message...)
 		if c.status == exitBroken { // the guest ended without flushing anything
 			if trace, err := os.ReadFile(filepath.Join(dir, "retry-after-deletion-1", traceFile)); !bytes.Contains(trace, []byte("faults: ")) {
 				t.Errorf("%s: the saved trace is %q, %v", c.args, trace, err)
-			}
-		}
-		for _, words := range c.message {
-			if !strings.Contains(out.String(), words) {
-				t.Errorf("%s: want %q in\n%s", c.args, words, out.String())
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/sim/explore"
 	"github.com/moldau/moldau/sim/explore/transactions"
+	"github.com/moldau/moldau/sim/internal/pool"
 )
 
 // runExplore searches the worlds of package explore. With -guards, it disables each rule of the
@@ -27,26 +28,18 @@ func runExplore(ctx context.Context, o *options, out io.Writer) (int, error) {
 	var mu sync.Mutex // guards out and status
 	status := exitOK
 	fmt.Fprintln(out, "| world | states | depth | | brokers | controllers | healed | seconds |\n|---|---|---|---|---|---|---|---|")
-	var searches sync.WaitGroup
-	free := make(chan struct{}, o.jobs)
-	for _, w := range worlds {
-		free <- struct{}{}
-		searches.Go(func() {
-			defer func() { <-free }()
-			if ctx.Err() != nil {
-				return
-			}
-			began := time.Now()
-			r := w.search(o.search(ctx, &mu, out, began))
-			mu.Lock()
-			defer mu.Unlock()
-			printWorld(out, &r, time.Since(began))
-			if r.Wrong != "" {
-				status = exitViolation
-			}
-		})
-	}
-	searches.Wait()
+	// An interruption is not an error: the table has what was searched until then.
+	_ = pool.Each(ctx, o.jobs, len(worlds), func(ctx context.Context, _, i int) error {
+		began := time.Now()
+		r := worlds[i].search(o.search(ctx, &mu, out, began))
+		mu.Lock()
+		defer mu.Unlock()
+		printWorld(out, &r, time.Since(began))
+		if r.Wrong != "" {
+			status = exitViolation
+		}
+		return nil
+	})
 	return status, nil
 }
 

@@ -2,8 +2,10 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -55,37 +57,29 @@ func (r *runner) saveFailure(o *outcome) error {
 	}
 	t, err := readTrace(o.result.Stdout)
 	if err != nil {
-		t.lines = append(t.lines, traceLine{lane: "host", text: err.Error()})
+		t.lines = append(t.lines, traceLine{Lane: "host", Text: err.Error()})
 	}
-	if err := os.WriteFile(filepath.Join(dir, historyFile), t.history, 0o644); err != nil {
-		return err
-	}
-	var text bytes.Buffer
+	var text, failure bytes.Buffer
 	for _, l := range t.lines {
 		fmt.Fprintln(&text, l.String())
 	}
-	if err := os.WriteFile(filepath.Join(dir, traceFile), text.Bytes(), 0o644); err != nil {
-		return err
-	}
+	r.describe(&failure, o, t)
+	files := map[string][]byte{historyFile: t.history, traceFile: text.Bytes(), failureFile: failure.Bytes()}
 	for _, v := range o.report.Verdicts {
 		if len(v.Picture) > 0 {
-			if err := os.WriteFile(filepath.Join(dir, pictureFile), v.Picture, 0o644); err != nil {
-				return err
-			}
+			files[pictureFile] = v.Picture
 			break
 		}
 	}
 	if variables := r.variables(o.job); variables != nil {
-		if err := os.WriteFile(filepath.Join(dir, gdbFile), gdbCommands(variables), 0o644); err != nil {
+		files[gdbFile] = gdbCommands(variables)
+	}
+	for name, data := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), data, 0o644); err != nil {
 			return err
 		}
 	}
-	if err := r.writeTimeline(o, t); err != nil {
-		return err
-	}
-	var failure bytes.Buffer
-	r.describe(&failure, o, t)
-	return os.WriteFile(filepath.Join(dir, failureFile), failure.Bytes(), 0o644)
+	return r.writeTimeline(o, t)
 }
 
 // variables returns the guest's environment variables for a job, without padding. They reproduce
@@ -225,14 +219,20 @@ type tracedOp struct {
 // never is later than any event.
 const never int64 = math.MaxInt64
 
+// traceLine has the format of a guest's trace lines.
 type traceLine struct {
-	at   int64
-	lane string
-	text string
+	At   int64  `json:"t"`
+	Lane string `json:"lane"`
+	Text string `json:"what"`
+}
+
+func parseTraceLine(line []byte) (l traceLine, err error) {
+	err = json.Unmarshal(payload(line, tracePrefix), &l)
+	return l, err
 }
 
 func (l traceLine) String() string {
-	return fmt.Sprintf("%14.9f %-10s %s", time.Duration(l.at).Seconds(), l.lane, l.text)
+	return fmt.Sprintf("%14.9f %-10s %s", time.Duration(l.At).Seconds(), l.Lane, l.Text)
 }
 
 // readTrace reads an output file. On error it also returns the part that it could read.
@@ -243,25 +243,19 @@ func readTrace(path string) (*trace, error) {
 			t.takeHistory(line)
 			return nil
 		}
-		var l struct {
-			Trace struct {
-				T    int64  `json:"t"`
-				Lane string `json:"lane"`
-				What string `json:"what"`
-			} `json:"trace"`
-		}
-		if err := json.Unmarshal(line, &l); err != nil {
+		l, err := parseTraceLine(line)
+		if err != nil {
 			return err
 		}
-		t.lines = append(t.lines, traceLine{at: l.Trace.T, lane: l.Trace.Lane, text: l.Trace.What})
-		t.written = append(t.written, timeline.Line{At: l.Trace.T, Lane: l.Trace.Lane, Text: l.Trace.What})
+		t.lines = append(t.lines, l)
+		t.written = append(t.written, timeline.Line{At: l.At, Lane: l.Lane, Text: l.Text})
 		return nil
 	})
 	named := strings.NewReplacer(t.names...)
 	for i := range t.lines {
-		t.lines[i].text = named.Replace(t.lines[i].text)
+		t.lines[i].Text = named.Replace(t.lines[i].Text)
 	}
-	slices.SortStableFunc(t.lines, func(a, b traceLine) int { return int(min(max(a.at-b.at, -1), 1)) })
+	slices.SortStableFunc(t.lines, func(a, b traceLine) int { return cmp.Compare(a.At, b.At) })
 	return t, err
 }
 
@@ -292,15 +286,15 @@ func (t *trace) takeHistory(line []byte) {
 			what += fmt.Sprintf(" %s/%d", l.Op.Topic, l.Op.Partition)
 		}
 		kept := tracedOp{line: bytes.Clone(line), end: l.Op.Invoke}
-		t.lines = append(t.lines, traceLine{at: l.Op.Invoke, lane: l.Op.Client, text: what + " begins"})
+		t.lines = append(t.lines, traceLine{At: l.Op.Invoke, Lane: l.Op.Client, Text: what + " begins"})
 		if l.Op.Return != history.Never {
 			kept.end = l.Op.Return
-			t.lines = append(t.lines, traceLine{at: l.Op.Return, lane: l.Op.Client, text: fmt.Sprintf("%s: %s, code %d", what, l.Op.Outcome, l.Op.Code)})
+			t.lines = append(t.lines, traceLine{At: l.Op.Return, Lane: l.Op.Client, Text: fmt.Sprintf("%s: %s, code %d", what, l.Op.Outcome, l.Op.Code)})
 		}
 		t.ops[l.Op.ID], t.allOps = kept, append(t.allOps, *l.Op)
 	case l.Event != nil:
 		t.events = append(t.events, *l.Event)
-		t.lines = append(t.lines, traceLine{at: l.Event.At, lane: "events", text: string(bytes.TrimSuffix(bytes.TrimPrefix(line, []byte(`{"event":`)), []byte("}")))})
+		t.lines = append(t.lines, traceLine{At: l.Event.At, Lane: "events", Text: string(payload(line, []byte(`{"event":`)))})
 	}
 }
 
@@ -330,17 +324,12 @@ func (t *trace) firstOf(ids []int64) int64 {
 func (t *trace) lastOfEach(until int64) (lines []string) {
 	byLane := map[string][]traceLine{}
 	for _, l := range t.lines {
-		if l.at > until {
+		if l.At > until {
 			break
 		}
-		byLane[l.lane] = append(byLane[l.lane], l)
+		byLane[l.Lane] = append(byLane[l.Lane], l)
 	}
-	lanes := make([]string, 0, len(byLane))
-	for lane := range byLane {
-		lanes = append(lanes, lane)
-	}
-	slices.Sort(lanes)
-	for _, lane := range lanes {
+	for _, lane := range slices.Sorted(maps.Keys(byLane)) {
 		all := byLane[lane]
 		for _, l := range all[max(len(all)-lastEventsMax, 0):] {
 			lines = append(lines, clip(l.String()))

@@ -41,12 +41,8 @@ func runGuided(ctx context.Context, o *options, out io.Writer) (int, error) {
 	}
 	defer r.close()
 	corpus.Update(r.guest.Hash, isValidPlan)
-	budget := time.Duration(math.MaxInt64)
-	if o.budgeted {
-		budget = o.budget
-	}
 	fmt.Fprintf(out, "guided search on commit %s: %d kept plans in %s\n", commit(), len(corpus.Entries), path)
-	w := newSweep(r, budget, out)
+	w := newSweep(r, o.budgetOr(math.MaxInt64), out)
 	err = w.guide(ctx, corpus, func(p search.Proposal, _ search.Result, l search.Lesson) error {
 		if len(l.States) > 0 && p.Step != search.Rotate {
 			fmt.Fprintf(out, "run %d (%s, %s) first reached %s\n", w.runs, p.Scenario, p.Step, strings.Join(l.States, ", "))
@@ -109,13 +105,12 @@ type stepGain struct {
 }
 
 func newSweep(r *runner, budget time.Duration, out io.Writer) *sweep {
-	return &sweep{tally: newTally(), r: r, out: out, budget: budget, meter: newCPUMeter(ownCPU), steps: map[search.Step]stepGain{}}
+	return &sweep{tally: newTally(), r: r, out: out, budget: budget, meter: newCPUMeter(), steps: map[search.Step]stepGain{}}
 }
 
 // run passes the result of each job from next to take. It never calls both concurrently.
 func (w *sweep) run(ctx context.Context, next func() job, take func(job, search.Result) error) error {
-	var failed error
-	err := w.r.draw(ctx, func() (job, bool) { return next(), true }, func(x *outcome) bool {
+	return w.r.draw(ctx, func() (job, bool) { return next(), true }, func(x *outcome) (bool, error) {
 		before := w.meter.spent
 		w.meter.charge(x)
 		w.add(x)
@@ -123,10 +118,8 @@ func (w *sweep) run(ctx context.Context, next func() job, take func(job, search.
 			fmt.Fprintln(w.out, w.r.explain(x))
 			w.failures = append(w.failures, w.r.notOK(x))
 		}
-		failed = take(x.job, resultOf(x, w.meter.spent-before))
-		return failed == nil && w.meter.spent < w.budget
+		return w.meter.spent < w.budget, take(x.job, resultOf(x, w.meter.spent-before))
 	})
-	return errors.Join(failed, err)
 }
 
 // guide runs the plans that a search proposes, and calls learned after each.
@@ -167,7 +160,7 @@ func (w *sweep) report() {
 // resultOf returns what a run has reached: the marks in the broker, and the kinds of the nodes' events.
 func resultOf(x *outcome, cpu time.Duration) search.Result {
 	result := search.Result{CPU: cpu, Failed: x.status() != exitOK}
-	if x.output == nil || x.output.done == nil {
+	if x.output.done == nil {
 		return result
 	}
 	result.States = x.output.record.States

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,46 +18,25 @@ func TestGuidedSearchResumes(t *testing.T) {
 	}
 	t.Chdir(root)
 	dir := t.TempDir()
-	hunt := func(want int) string {
-		var out bytes.Buffer
-		args := append(strings.Fields("hunt -scenario mixed -duration 3s -budget 1ns -jobs 1 -options faults=none -out"), dir)
-		if status := host(t.Context(), args, &out, &out); status != want {
-			t.Fatalf("status %d, want %d\n%s", status, want, &out)
-		}
-		return out.String()
-	}
-	for _, want := range []string{": 0 kept plans in", ": 1 kept plans in"} {
-		if out := hunt(exitOK); !strings.Contains(out, want) {
-			t.Errorf("want %q in\n%s", want, out)
-		}
-	}
+	const hunt = "hunt -scenario mixed -duration 3s -budget 1ns -jobs 1 -options faults=none"
+	runHost(t, dir, hunt, exitOK, ": 0 kept plans in")
+	runHost(t, dir, hunt, exitOK, ": 1 kept plans in")
 	_, err := os.Stat(filepath.Join(dir, corpusName))
 	if err == nil {
 		t.Error("a search with options has written the corpus of the searches without them")
 	}
-	err = os.WriteFile((&options{out: dir, guest: "faults=none"}).corpusPath(), []byte("{"), 0o600)
-	if out := hunt(exitBroken); err != nil || !strings.Contains(out, "delete the file") {
-		t.Errorf("a corrupt corpus: %v\n%s", err, out)
-	}
+	writeFile(t, "", (&options{out: dir, guest: "faults=none"}).corpusPath(), "{")
+	runHost(t, dir, hunt, exitBroken, "delete the file")
 }
 
 func TestSearchOptions(t *testing.T) {
 	t.Chdir(root)
-	o, err := parseOptions(strings.Fields("-scenario all -plant ack-before-sync"), io.Discard)
-	if err != nil || len(o.scenarios) != 1 {
-		t.Errorf("make hunt with a plant does not use the plant's scenario: %v", err)
+	if o := parsed(t, "-scenario", "all", "-plant", "ack-before-sync"); len(o.scenarios) != 1 {
+		t.Error("make hunt with a plant does not use the plant's scenario")
 	}
-	for args, want := range map[string]string{
-		"hunt -budget 5": "with a unit",
-		"regressions -only kafka-13207 -options ending=safety": "only nudge",
-		"regressions -only kafka-13207 -duration 30s":          "only nudge",
-	} {
-		var out bytes.Buffer
-		status := host(t.Context(), append(strings.Fields(args), "-out", t.TempDir()), &out, &out)
-		if status != exitBroken || !strings.Contains(out.String(), want) {
-			t.Errorf("%s: status %d, want %q in\n%s", args, status, want, &out)
-		}
-	}
+	runHost(t, t.TempDir(), "hunt -budget 5", exitBroken, "with a unit")
+	runHost(t, t.TempDir(), "regressions -only kafka-13207 -options ending=safety", exitBroken, "only nudge")
+	runHost(t, t.TempDir(), "regressions -only kafka-13207 -duration 30s", exitBroken, "only nudge")
 }
 
 func TestReplayHasFeaturesOnlyWhereTheyApply(t *testing.T) {
@@ -80,9 +57,5 @@ func TestComparison(t *testing.T) {
 	guided := &search.Tally{CPUSeconds: 120, Reached: map[string]int{rare: 14, common: 99, never: 5}}
 	var out strings.Builder
 	writeComparison(&out, []string{common, never, rare}, sample, blind, guided)
-	for _, want := range []string{"rare: blind 2, guided 14", "missed by the sample: 1 marks 5 times", "3.5 times as often"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("want %q in\n%s", want, &out)
-		}
-	}
+	wantTexts(t, out.String(), "rare: blind 2, guided 14", "missed by the sample: 1 marks 5 times", "3.5 times as often")
 }

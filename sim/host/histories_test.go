@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -29,16 +30,14 @@ func TestHistories(t *testing.T) {
 	chosen := chosenHistories(t)
 	for _, p := range plant.Histories() {
 		t.Run(p.Scenario, func(t *testing.T) {
-			if len(p.Edits) > 0 && !chosen[p.Name] {
+			if len(p.Edits) > 0 && !slices.Contains(chosen, p.Name) {
 				peer.LeaveOut(t, "a guest of its own", "with HISTORIES=all, and by make plants")
 			}
 			t.Parallel()
 			r := sound
 			if len(p.Edits) > 0 {
 				files, err := p.Files(root)
-				if err != nil {
-					t.Fatal(err)
-				}
+				must(t, err)
 				r = historyRunner(t, kind, files)
 			}
 			reproduces(t, sound, r, p)
@@ -47,28 +46,24 @@ func TestHistories(t *testing.T) {
 }
 
 // chosenHistories returns the plant names of the selected incidents that need their own guest.
-func chosenHistories(t *testing.T) map[string]bool {
-	var own []string
+func chosenHistories(t *testing.T) (own []string) {
 	for _, p := range plant.Histories() {
 		if len(p.Edits) > 0 {
 			own = append(own, p.Name)
 		}
 	}
-	chosen := map[string]bool{}
-	switch want := os.Getenv("HISTORIES"); want {
+	want := os.Getenv("HISTORIES")
+	switch want {
 	case "":
+		return nil
 	case "all":
-		for _, name := range own {
-			chosen[name] = true
-		}
-	default:
-		n, err := strconv.ParseUint(want, 10, 32)
-		if err != nil {
-			t.Fatalf("HISTORIES=%s: want all, or a number", want)
-		}
-		chosen[own[n%uint64(len(own))]] = true
+		return own
 	}
-	return chosen
+	n, err := strconv.ParseUint(want, 10, 32)
+	if err != nil {
+		t.Fatalf("HISTORIES=%s: want all, or a number", want)
+	}
+	return []string{own[n%uint64(len(own))]}
 }
 
 // root is the relative path of the module root.
@@ -82,9 +77,7 @@ func historyRunner(t *testing.T, kind engine.Kind, files map[string][]byte) *run
 // nativeEngine returns the native engine, or skips the test if the toolchain has none.
 func nativeEngine(t *testing.T) engine.Kind {
 	kind, note, err := engine.Choose("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if note != "" {
 		peer.Skip(t, "native engine", "the seeds are its own; "+note)
 	}
@@ -94,14 +87,8 @@ func nativeEngine(t *testing.T) engine.Kind {
 // testRunner builds the simulator's guest with c, and returns its runner.
 func testRunner(t *testing.T, c engine.Config) *runner {
 	c.Package, c.Dir = guestPackage, root
-	guest, err := engine.Build(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := withGuest(&options{out: t.TempDir(), events: eventsMaxDefault, reads: readsMaxDefault, jobs: 1}, guest)
-	if err != nil {
-		t.Fatal(err)
-	}
+	r, err := buildRunner(t.Context(), &options{out: t.TempDir(), events: eventsMaxDefault, reads: readsMaxDefault, jobs: 1}, c)
+	must(t, err)
 	t.Cleanup(r.close)
 	return r
 }
@@ -111,12 +98,8 @@ func reproduces(t *testing.T, sound, r *runner, p plant.Plant) {
 	h := plantHunt{plant: p, without: sound.run}
 	for seed := range uint64(historySeeds) {
 		x, err := r.run(t.Context(), job{seed: seed + 1, scenario: p.Scenario, duration: historyDuration, options: p.Options("")})
-		if err == nil {
-			err = h.take(t.Context(), x)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
+		must(t, h.take(t.Context(), x))
 		if h.found != nil {
 			t.Log(h.text())
 			break

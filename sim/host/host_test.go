@@ -21,6 +21,54 @@ import (
 	"github.com/moldau/moldau/sim/scenario"
 )
 
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// writeFile creates a file and its directory, and returns the path.
+func writeFile(t *testing.T, dir, name, text string) string {
+	t.Helper()
+	path := filepath.Join(dir, name)
+	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must(t, os.WriteFile(path, []byte(text), 0o644))
+	return path
+}
+
+func parsed(t *testing.T, args ...string) *options {
+	t.Helper()
+	o, err := parseOptions(args, io.Discard)
+	must(t, err)
+	return o
+}
+
+// runHost runs a command line that saves its files in dir. It checks the exit status, and that the
+// output has the wanted texts.
+func runHost(t *testing.T, dir, line string, status int, want ...string) string {
+	t.Helper()
+	var out strings.Builder
+	if got := host(t.Context(), append(strings.Fields(line), "-out", dir), &out, &out); got != status {
+		t.Errorf("%s: status %d, want %d\n%s", line, got, status, &out)
+	}
+	wantTexts(t, out.String(), want...)
+	return out.String()
+}
+
+func wantTexts(t *testing.T, got string, want ...string) {
+	t.Helper()
+	for _, text := range want {
+		if !strings.Contains(got, text) {
+			t.Errorf("want %q in\n%s", text, got)
+		}
+	}
+}
+
+func violationOf(checker string) linearizability.Report {
+	return linearizability.Report{Verdicts: []linearizability.Verdict{{Status: linearizability.StatusViolation, Checker: checker}}}
+}
+
 func TestSeeds(t *testing.T) {
 	for text, want := range map[string]string{"7": "7", "1-5": "1-5", "3,1-2,9": "3,1-2,9", "18446744073709551615": "18446744073709551615"} {
 		seeds, err := parseSeeds(text)
@@ -85,11 +133,7 @@ func TestDurationIsObeyed(t *testing.T) {
 	for want, args := range map[time.Duration][]string{
 		ciDuration: nil, durationDefault: {"-duration", durationDefault.String()}, 5 * time.Second: {"-duration", "5s"},
 	} {
-		o, err := parseOptions(args, io.Discard)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := o.durationOr(ciDuration); got != want {
+		if got := parsed(t, args...).durationOr(ciDuration); got != want {
 			t.Errorf("%q: %v, want %v", args, got, want)
 		}
 	}
@@ -139,51 +183,33 @@ func TestFewSeedsCoverAllKinds(t *testing.T) {
 }
 
 func TestOutputIsTakenApart(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "out")
-	write := func(text string) {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	read := func(text string) (*output, error) { return readOutput(writeFile(t, t.TempDir(), "out", text)) }
 	lines := `{"header":{}}` + "\n" + `{"trace":{"t":5,"lane":"n1","what":"starts"}}` + "\n" + `{"end":{}}` + "\n"
-	write(lines)
-	cut, err := readOutput(file)
+	cut, err := read(lines)
 	if err != nil || cut.done != nil {
 		t.Errorf("without a last line: %+v, %v", cut.done, err)
 	}
-	write(lines + `{"done":{"virtual":7,"ops":3}}` + "\n")
-	whole, err := readOutput(file)
+	whole, err := read(lines + `{"done":{"virtual":7,"ops":3}}` + "\n")
 	if err != nil || whole.done == nil || whole.done.Ops != 3 || string(whole.history) != "{\"header\":{}}\n{\"end\":{}}\n" || whole.hash == cut.hash {
 		t.Errorf("%+v, %v", whole, err)
 	}
-	write(lines + `{"done":{}}` + "\n" + lines)
-	if _, err := readOutput(file); err == nil {
+	if _, err := read(lines + `{"done":{}}` + "\n" + lines); err == nil {
 		t.Error("lines after the last pass")
 	}
 }
 
 // A failure report shows the history lines of the operations involved, including their records.
 func TestOperationsAreFound(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "out")
-	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w, err := history.NewWriter(f, history.Header{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	var text strings.Builder
+	w, err := history.NewWriter(&text, history.Header{})
+	must(t, err)
 	op := &history.Op{
 		ID: 7, Client: "c", Kind: history.KindFetch, Invoke: 1, Return: 2, Outcome: history.OutcomeOK, Topic: "x",
 		Read: &history.Read{Records: history.Records{{Offset: 5, Value: 9, Key: "k"}}},
 	}
-	if err := errors.Join(w.Op(op), w.End(3), f.Close()); err != nil {
-		t.Fatal(err)
-	}
-	trace, err := readTrace(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(w.Op(op), w.End(3)))
+	trace, err := readTrace(writeFile(t, t.TempDir(), "out", text.String()))
+	must(t, err)
 	if lines := trace.operations([]int64{7}); len(lines) != 1 || !strings.Contains(lines[0], `[5,0,9,0,0,0,0,"k"]`) || len(trace.lines) != 2 {
 		t.Errorf("%q, %v", lines, trace.lines)
 	}
@@ -194,10 +220,7 @@ func TestOperationsAreFound(t *testing.T) {
 func TestEitherRunMayBreak(t *testing.T) {
 	for _, first := range []bool{true, false} {
 		run := func(lines, broken string) *outcome {
-			path := filepath.Join(t.TempDir(), "out")
-			if err := os.WriteFile(path, []byte(lines), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			path := writeFile(t, t.TempDir(), "out", lines)
 			return &outcome{broken: broken, output: &output{hash: lines}, result: engine.Result{Stdout: path}}
 		}
 		whole, half := run("a\nb\n", ""), run("a\n", "panic: planted")
@@ -215,18 +238,12 @@ func TestEitherRunMayBreak(t *testing.T) {
 
 func TestFirstDifference(t *testing.T) {
 	dir := t.TempDir()
-	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
 	for _, c := range []struct{ a, b, want string }{
 		{"1\n2\n", "1\n2\n", ""},
 		{"1\n2\n", "1\n3\n", "line 2"},
 		{"1\n", "1\n2\n", "the output ended"},
 	} {
-		for file, text := range map[string]string{a: c.a, b: c.b} {
-			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-		got, err := firstDifference(a, b)
+		got, err := firstDifference(writeFile(t, dir, "a", c.a), writeFile(t, dir, "b", c.b))
 		if err != nil || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%q and %q: %q, %v", c.a, c.b, got, err)
 		}
@@ -245,18 +262,13 @@ func TestHuntResumes(t *testing.T) {
 		line("a", "x", 1, "ok", "") + line("b", "x", 3, "broken", "") + `{"commit":"b","scen`,
 		line("c", "y", 5, "ok", "") + line("c", "y", 7, "ok", `,"options":"faults=none"`),
 	} {
-		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf(huntName, "xy"[i:i+1])), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFile(t, dir, fmt.Sprintf(huntName, "xy"[i:i+1]), text)
 	}
 	cut, err := openHunt(filepath.Join(dir, fmt.Sprintf(huntName, "x")))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer cut.Close()
-	if _, err := cut.WriteString(line("b", "x", 6, "ok", "")); err != nil {
-		t.Fatal(err)
-	}
+	_, err = cut.WriteString(line("b", "x", 6, "ok", ""))
+	must(t, err)
 	made, err := readHunts(dir)
 	if err != nil || len(made) != 5 {
 		t.Fatal(made, err)
@@ -284,11 +296,7 @@ func TestHuntResumes(t *testing.T) {
 	}
 	var out bytes.Buffer
 	writeStatistics(&out, made, o)
-	for _, want := range []string{"5 runs", "broker x (on a b): 3 seeds", "verdicts ok 2, broken 1", "broker y (on c): 2 seeds", "seed 3 of mixed, on b: broken"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("%q is missing in %s", want, out.String())
-		}
-	}
+	wantTexts(t, out.String(), "5 runs", "broker x (on a b): 3 seeds", "verdicts ok 2, broken 1", "broker y (on c): 2 seeds", "seed 3 of mixed, on b: broken")
 }
 
 // A planted bug that only causes broken runs does not count as found, and the broken run is
@@ -300,10 +308,8 @@ func TestBrokenRunDoesNotFindPlant(t *testing.T) {
 	if err := h.take(t.Context(), ends); err != nil || h.found != nil {
 		t.Errorf("found %v, %v", h.found, err)
 	}
-	if text := h.text(); !strings.Contains(text, "NOT FOUND in 1 runs; the run of seed 7 is broken") {
-		t.Error(text)
-	}
-	shows := &outcome{job: job{seed: 8}, report: linearizability.Report{Verdicts: []linearizability.Verdict{{Status: linearizability.StatusViolation, Checker: "log-order"}}}}
+	wantTexts(t, h.text(), "NOT FOUND in 1 runs; the run of seed 7 is broken")
+	shows := &outcome{job: job{seed: 8}, report: violationOf("log-order")}
 	if err := h.take(t.Context(), shows); err != nil || h.found != shows || !strings.HasPrefix(h.text(), "found by seed 8") {
 		t.Errorf("found %v, %v: %s", h.found, err, h.text())
 	}
@@ -313,9 +319,7 @@ func TestBrokenRunDoesNotFindPlant(t *testing.T) {
 func TestBrokerPathsHoldTheBroker(t *testing.T) {
 	const module = "github.com/moldau/moldau/"
 	out, err := exec.Command("go", "list", "-deps", module+"broker").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	packages := 0
 	for name := range strings.Lines(string(out)) {
 		within, ours := strings.CutPrefix(strings.TrimSpace(name), module)
@@ -333,16 +337,14 @@ func TestBrokerPathsHoldTheBroker(t *testing.T) {
 }
 
 func TestCoverageProfile(t *testing.T) {
-	blocks, err := readBlocks(strings.NewReader("mode: atomic\nm/broker/a.go:3.2,5.7 2 1\nm/broker/a.go:9.2,9.7 2 0\n"))
+	blocks, err := readBlocks("mode: atomic\nm/broker/a.go:3.2,5.7 2 1\nm/broker/a.go:9.2,9.7 2 0\n")
 	if err != nil || len(blocks) != 2 {
 		t.Fatal(blocks, err)
 	}
 	var out bytes.Buffer
 	writeUnreached(&out, blocks)
-	if !strings.Contains(out.String(), "m/broker/a.go: 9-9") || !strings.Contains(out.String(), "50.0% of     4 statements reached: m/broker") {
-		t.Error(out.String())
-	}
-	if _, err := readBlocks(strings.NewReader("mode: atomic\nnonsense\n")); err == nil {
+	wantTexts(t, out.String(), "m/broker/a.go: 9-9", "50.0% of     4 statements reached: m/broker")
+	if _, err := readBlocks("mode: atomic\nnonsense\n"); err == nil {
 		t.Error("nonsense passes")
 	}
 }

@@ -50,9 +50,7 @@ func readHowTo(t *testing.T) howTo {
 func readSource(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, path))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return string(text)
 }
 
@@ -88,10 +86,10 @@ func TestHowToRuns(t *testing.T) {
 	dir := t.TempDir()
 	tracked := runIn(t, root, "git ls-files -z")
 	for path := range strings.SplitSeq(strings.TrimSuffix(tracked, "\x00"), "\x00") {
-		writeSource(t, filepath.Join(dir, path), readSource(t, path))
+		writeFile(t, dir, path, readSource(t, path))
 	}
 	for path, text := range h.files {
-		writeSource(t, filepath.Join(dir, path), text)
+		writeFile(t, dir, path, text)
 	}
 	var output string
 	for _, command := range h.commands {
@@ -109,17 +107,7 @@ func TestHowToRuns(t *testing.T) {
 		}
 	}
 	golden := runIn(t, dir, "cat linearizability/testdata/goldens/logstart.txt")
-	if !strings.Contains(golden, "starts at 3, above its high watermark") {
-		t.Errorf("the checker has not reported the violation:\n%s", golden)
-	}
-}
-
-func writeSource(t *testing.T, path, text string) {
-	t.Helper()
-	err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644))
-	if err != nil {
-		t.Fatal(err)
-	}
+	wantTexts(t, golden, "starts at 3, above its high watermark")
 }
 
 // runIn returns the output of a command that must succeed.

@@ -1,13 +1,14 @@
 package main
 
 import (
-	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -53,9 +54,6 @@ func runHunt(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if len(o.seeds) == 0 {
 		return runGuided(ctx, o, out)
 	}
-	if err := os.MkdirAll(o.out, 0o755); err != nil {
-		return exitBroken, err
-	}
 	o.durations = huntDurations()
 	before, err := readHunts(o.out)
 	if err != nil {
@@ -74,26 +72,21 @@ func runHunt(ctx context.Context, o *options, out io.Writer) (int, error) {
 	defer log.Close()
 	todo := o.missing(before, r.guest.Engine)
 	fmt.Fprintf(out, "commit %s (broker %s): %d runs to do, %d already done\n", now, broker, len(todo), len(o.jobsOf())-len(todo))
-	err = r.each(ctx, todo, func(x *outcome) bool {
+	err = r.each(ctx, todo, func(x *outcome) (bool, error) {
 		t.add(x)
 		h := huntRun{
 			Commit: now, Broker: broker, Engine: r.guest.Engine.String(), Scenario: x.job.scenario, Seed: x.job.seed,
 			Duration: x.job.duration.String(), Options: x.job.options, Verdict: x.verdict(), CPU: x.result.CPU.Seconds(),
 		}
-		if x.output != nil && x.output.done != nil {
-			done := x.output.done
+		if done := x.output.done; done != nil {
 			h.Trace, h.Nodes, h.Ops, h.Acked, h.Faults = x.output.hash, done.Nodes, done.Ops, done.Acked, done.Faults
 		}
 		if x.status() != exitOK {
 			fmt.Fprintln(out, x.line())
 			fmt.Fprintln(out, r.explain(x))
 		}
-		line, err := json.Marshal(h)
-		if err == nil {
-			_, err = log.Write(append(line, '\n'))
-		}
 		before = append(before, h)
-		return err == nil
+		return true, json.NewEncoder(log).Encode(h)
 	})
 	if ctx.Err() != nil {
 		err = nil // interrupted; the completed runs are recorded
@@ -150,33 +143,18 @@ func readHunts(dir string) (made []huntRun, err error) {
 	}
 	slices.SortFunc(paths, func(a, b string) int { return cmp.Or(changed[a].Compare(changed[b]), cmp.Compare(a, b)) })
 	for _, path := range paths {
-		runs, err := readHunt(path)
+		text, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}
-		made = append(made, runs...)
-	}
-	return made, nil
-}
-
-// readHunt reads one file and ignores an incomplete last line.
-func readHunt(path string) (made []huntRun, err error) {
-	f, err := os.Open(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	s := bufio.NewScanner(f)
-	for s.Scan() {
-		var h huntRun
-		if json.Unmarshal(s.Bytes(), &h) == nil {
-			made = append(made, h)
+		for line := range bytes.Lines(text) {
+			var h huntRun
+			if json.Unmarshal(line, &h) == nil { // an interruption may have left an incomplete line
+				made = append(made, h)
+			}
 		}
 	}
-	return made, s.Err()
+	return made, nil
 }
 
 // covered summarizes the runs on one version of the broker.
@@ -233,17 +211,10 @@ func writeStatistics(out io.Writer, made []huntRun, o *options) {
 }
 
 // counts writes "ok 12, broken 1", the most frequent first.
-func counts(m map[string]int) (text string) {
-	names := make([]string, 0, len(m))
-	for name := range m {
-		names = append(names, name)
-	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(m[b]-m[a], cmp.Compare(a, b)) })
+func counts(m map[string]int) string {
+	names := slices.SortedFunc(maps.Keys(m), func(a, b string) int { return cmp.Or(m[b]-m[a], cmp.Compare(a, b)) })
 	for i, name := range names {
-		if i > 0 {
-			text += ", "
-		}
-		text += fmt.Sprintf("%s %d", name, m[name])
+		names[i] = fmt.Sprintf("%s %d", name, m[name])
 	}
-	return text
+	return strings.Join(names, ", ")
 }

@@ -19,30 +19,24 @@ const progressEvery = 10 * time.Second
 
 // showProgress reports a task at intervals, until the caller calls the result.
 func showProgress(w io.Writer, task string) (finish func()) {
-	began, ticker := time.Now(), time.NewTicker(progressEvery)
-	finished, stopped := make(chan struct{}), make(chan struct{})
+	began, finished := time.Now(), make(chan struct{})
 	go func() {
-		defer close(stopped)
 		for {
 			select {
-			case <-ticker.C:
+			case <-time.After(progressEvery):
 				fmt.Fprintf(w, "%s: %s\n", task, time.Since(began).Round(time.Second))
 			case <-finished:
 				return
 			}
 		}
 	}()
-	return func() {
-		ticker.Stop()
-		close(finished)
-		<-stopped
-	}
+	return func() { finished <- struct{}{} } // waits for a report in progress
 }
 
 // introduce describes the cluster, features, faults and checks of a run that has reached its end.
 func (r *runner) introduce(w io.Writer, o *outcome) {
 	s, err := scenario.Find(o.job.scenario)
-	if err != nil || o.output == nil || o.output.done == nil {
+	if err != nil || o.output.done == nil {
 		return // the report of the broken run follows
 	}
 	row := func(title string, items ...string) {

@@ -22,15 +22,11 @@ func TestRunsDoNotDependOnAddresses(t *testing.T) {
 		j := job{seed: seed + 1, scenario: "everything", duration: 20 * time.Second}
 		run := func(r *runner) *outcome {
 			x, err := r.once(t.Context(), j, 1)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			return x
 		}
 		x, err := both(run(plain), run(shuffled))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if x.broken != "" {
 			t.Errorf("seed %d: %s", j.seed, x.broken)
 		}

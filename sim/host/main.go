@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -43,7 +44,7 @@ func main() {
 // host runs one command and returns the exit status.
 func host(ctx context.Context, args []string, out, errs io.Writer) int {
 	if len(args) == 0 || commands[args[0]] == nil {
-		fmt.Fprintf(errs, "sim: expected a command: %s\n", strings.Join(commandNames(), ", "))
+		fmt.Fprintf(errs, "sim: expected a command: %s\n", strings.Join(slices.Sorted(maps.Keys(commands)), ", "))
 		return exitBroken
 	}
 	o, err := parseOptions(args[1:], errs)
@@ -60,13 +61,4 @@ func host(ctx context.Context, args []string, out, errs io.Writer) int {
 		return max(status, exitBroken)
 	}
 	return status
-}
-
-func commandNames() []string {
-	names := make([]string, 0, len(commands))
-	for name := range commands {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }

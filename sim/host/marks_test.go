@@ -21,9 +21,7 @@ func TestSweepListsUnreachedMarks(t *testing.T) {
 
 func TestUnknownBoundIsRejected(t *testing.T) {
 	option, err := bounds.Parse("txn.held:1,-txn.hold")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if err := checkBounds(option, "../.."); err == nil || !strings.HasPrefix(err.Error(), `unknown bound "txn.hold"`) {
 		t.Errorf("got %v, want an error that names txn.hold", err)
 	}

@@ -29,7 +29,6 @@ const checkersDir = "linearizability"
 // mutantOptions holds the flags of the command mutants.
 type mutantOptions struct {
 	sample, baseline, together int
-	budget                     time.Duration
 	tests                      string
 	list                       bool
 }
@@ -46,8 +45,8 @@ func (m *mutantOptions) validate() error {
 	switch {
 	case m.sample < 1 || m.sample > mutant.SampleMax:
 		return fmt.Errorf("-sample %d: must be from 1 to %d", m.sample, mutant.SampleMax)
-	case m.budget < 0 || m.baseline < 0:
-		return errors.New("-budget and -baseline must not be negative")
+	case m.baseline < 0:
+		return errors.New("-baseline must not be negative")
 	case m.together < 1:
 		return fmt.Errorf("-together %d: must be at least 1", m.together)
 	case !slices.Contains([]string{"none", "own", "broker", "all"}, m.tests):
@@ -68,24 +67,20 @@ func runMutants(ctx context.Context, o *options, out io.Writer) (int, error) {
 		}
 		return exitOK, nil
 	}
-	files, err := mutant.Rewrite(".", mutants)
+	c, err := guestConfig(o.engine, out)
 	if err != nil {
 		return exitBroken, err
 	}
-	kind, _, err := engine.Choose(o.engine)
+	c.Replace, err = mutant.Rewrite(".", mutants)
 	if err != nil {
 		return exitBroken, err
 	}
-	guest, err := engine.Build(ctx, engine.Config{Engine: kind, Package: guestPackage, Dir: ".", Replace: files})
-	if err != nil {
-		return exitBroken, err
-	}
-	r, err := withGuest(o, guest)
+	r, err := buildRunner(ctx, o, c)
 	if err != nil {
 		return exitBroken, err
 	}
 	defer r.close()
-	return exitOK, (&mutantRunner{runner: r, mutants: mutants}).measure(ctx, files, out)
+	return exitOK, (&mutantRunner{runner: r, mutants: mutants}).measure(ctx, c.Replace, out)
 }
 
 // chooseMutants returns the mutants that -only names, or else a sample.
@@ -156,7 +151,7 @@ func (r *mutantRunner) measure(ctx context.Context, files map[string][]byte, out
 	}
 	fmt.Fprintln(out, "results:", path)
 	search := mutant.Search{
-		Journal: journal, Scenarios: scenario.Names(), Baseline: o.mutants.baseline, Budget: o.mutants.budget,
+		Journal: journal, Scenarios: scenario.Names(), Baseline: o.mutants.baseline, Budget: o.budgetOr(time.Minute),
 		Together: o.mutants.together, Workers: o.jobs, Run: r.runMutants, Log: out, Weights: make(map[string]int),
 	}
 	for _, s := range scenario.All() {

@@ -115,10 +115,6 @@ func parseOptions(args []string, errs io.Writer) (*options, error) {
 	o.timed = given(f, "duration")
 	o.sampled = given(f, "sample")
 	o.budgeted = given(f, "budget")
-	o.mutants.budget = time.Minute
-	if o.budgeted {
-		o.mutants.budget = o.budget
-	}
 	if f.NArg() > 0 {
 		return nil, fmt.Errorf("unexpected argument %q", f.Arg(0))
 	}
@@ -196,6 +192,22 @@ func (o *options) durationOf(index, pass int) time.Duration {
 func (o *options) durationOr(other time.Duration) time.Duration {
 	if o.timed {
 		return o.duration
+	}
+	return other
+}
+
+// seedsOr returns the value of -seeds, or other if the flag was not given.
+func (o *options) seedsOr(other []uint64) []uint64 {
+	if len(o.seeds) > 0 {
+		return o.seeds
+	}
+	return other
+}
+
+// budgetOr returns the value of -budget, or other if the flag was not given.
+func (o *options) budgetOr(other time.Duration) time.Duration {
+	if o.budgeted {
+		return o.budget
 	}
 	return other
 }

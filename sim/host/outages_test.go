@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -8,13 +9,7 @@ import (
 
 // A guarantee is checked over all scenarios that make it, and only with enough outages.
 func TestResumed(t *testing.T) {
-	all := func(n int, of time.Duration) []time.Duration {
-		list := make([]time.Duration, n)
-		for i := range list {
-			list[i] = of
-		}
-		return list
-	}
+	all := func(n int, of time.Duration) []time.Duration { return slices.Repeat([]time.Duration{of}, n) }
 	for _, c := range []struct {
 		name    string
 		outages map[string][]time.Duration

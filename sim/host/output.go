@@ -9,9 +9,9 @@ import (
 	"hash/fnv"
 	"io"
 	"os"
+	"strings"
 	"time"
 
-	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/scenario"
 )
@@ -36,24 +36,25 @@ var (
 	opPrefix     = []byte(`{"op":`)
 )
 
+// payload returns the value of a line, which is a JSON object with one member.
+func payload(line, prefix []byte) []byte {
+	return bytes.TrimSuffix(bytes.TrimPrefix(line, prefix), []byte("}"))
+}
+
 // readOutput reads a guest's standard output from a file.
 func readOutput(path string) (*output, error) {
 	o, sum := &output{}, fnv.New64a()
 	var lastTrace []byte
 	err := eachLine(path, func(line []byte) error {
 		if bytes.HasPrefix(line, recordPrefix) {
-			return json.Unmarshal(line, &struct {
-				Record *replay.Record `json:"record"`
-			}{&o.record})
+			return json.Unmarshal(payload(line, recordPrefix), &o.record)
 		}
 		if bytes.HasPrefix(line, roundPrefix) {
-			var l struct {
-				Round replay.Round `json:"round"`
-			}
-			if err := json.Unmarshal(line, &l); err != nil {
+			var round replay.Round
+			if err := json.Unmarshal(payload(line, roundPrefix), &round); err != nil {
 				return err
 			}
-			o.record.Apply(l.Round)
+			o.record.Apply(round)
 			return nil
 		}
 		_, _ = sum.Write(line)
@@ -64,13 +65,9 @@ func readOutput(path string) (*output, error) {
 		case bytes.HasPrefix(line, tracePrefix):
 			lastTrace = append(lastTrace[:0], line...)
 		case bytes.HasPrefix(line, donePrefix):
-			var d struct {
-				Done *scenario.Done `json:"done"`
-			}
-			if err := json.Unmarshal(line, &d); err != nil {
+			if err := json.Unmarshal(payload(line, donePrefix), &o.done); err != nil {
 				return fmt.Errorf("the last line: %w", err)
 			}
-			o.done = d.Done
 		default:
 			if bytes.HasPrefix(line, opPrefix) {
 				o.ops++
@@ -80,13 +77,8 @@ func readOutput(path string) (*output, error) {
 		return nil
 	})
 	o.hash = fmt.Sprintf("%016x", sum.Sum64())
-	var last struct {
-		Trace struct {
-			T time.Duration `json:"t"`
-		} `json:"trace"`
-	}
-	_ = json.Unmarshal(lastTrace, &last) // a run may end before its first trace line
-	o.record.Finish(last.Trace.T)
+	last, _ := parseTraceLine(lastTrace) // a run may end before its first trace line
+	o.record.Finish(time.Duration(last.At))
 	return o, err
 }
 
@@ -105,11 +97,6 @@ func eachLine(path string, take func(line []byte) error) error {
 		}
 	}
 	return s.Err()
-}
-
-// load parses the history for the checkers.
-func (o *output) load() (*history.History, error) {
-	return history.Load(bytes.NewReader(o.history), history.Limits{})
 }
 
 // firstDifference compares two output files and describes the first line that differs. It returns
@@ -134,10 +121,8 @@ func firstDifference(a, b string) (string, error) {
 			return fmt.Sprintf("line %d\n  one:   %s\n  other: %s", n, clip(la), clip(lb)), nil
 		case errors.Is(ea, io.EOF) && errors.Is(eb, io.EOF):
 			return "", nil
-		case ea != nil && !errors.Is(ea, io.EOF):
-			return "", ea
-		case eb != nil && !errors.Is(eb, io.EOF):
-			return "", eb
+		case ea != nil || eb != nil:
+			return "", errors.Join(ea, eb)
 		}
 	}
 }
@@ -146,7 +131,7 @@ func firstDifference(a, b string) (string, error) {
 const clipMax = 400
 
 func clip(line string) string {
-	line = string(bytes.TrimRight([]byte(line), "\n"))
+	line = strings.TrimRight(line, "\n")
 	if len(line) > clipMax {
 		return line[:clipMax] + "…"
 	}

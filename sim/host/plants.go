@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -56,11 +56,7 @@ func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if o.store && len(blind.plants) > 0 {
 		return exitBroken, fmt.Errorf("-store: plant %s needs a scenario, and a search that is not blind", blind.plants[0].Name)
 	}
-	if len(o.seeds) == 0 {
-		for seed := range uint64(plantSeeds) {
-			o.seeds = append(o.seeds, seed+1)
-		}
-	}
+	o.seeds = o.seedsOr(seedsFrom(1, plantSeeds))
 	sound, err := newRunner(ctx, o.withPlant(plant.None), o.engine, out)
 	if err != nil {
 		return exitBroken, err
@@ -77,18 +73,10 @@ func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 		if err != nil {
 			return exitBroken, err
 		}
-		cpu := newCPUMeter(ownCPU)
-		err = h.run(ctx, r, cpu)
-		if err == nil {
-			fmt.Fprintf(out, "plant=%s scenario=%s: %s, cpu=%.0fs\n", p.Name, p.Scenario, h.text(), cpu.spent.Seconds())
-		}
-		if err == nil && h.found != nil {
-			fmt.Fprintln(out, indent(r.replay(h.found)))
-		}
-		ok := h.found != nil
-		if err == nil && ok && o.store {
+		ok, err := h.search(ctx, r, out)
+		if ok && o.store {
 			ok, err = h.store(ctx, r, out)
-		} else if err == nil && ok && o.shrink {
+		} else if ok && o.shrink {
 			all, err = h.shrink(ctx, r, all, out)
 		}
 		r.close()
@@ -125,6 +113,19 @@ type plantHunt struct {
 	others []uint64 // seeds for which only other checkers report violations
 }
 
+// search runs the seeds, prints the result, and reports whether a seed found the bug.
+func (h *plantHunt) search(ctx context.Context, r *runner, out io.Writer) (found bool, err error) {
+	cpu := newCPUMeter()
+	if err := h.run(ctx, r, cpu); err != nil {
+		return false, err
+	}
+	fmt.Fprintf(out, "plant=%s scenario=%s: %s, cpu=%.0fs\n", h.plant.Name, h.plant.Scenario, h.text(), cpu.spent.Seconds())
+	if h.found != nil {
+		fmt.Fprintln(out, indent(r.replay(h.found)))
+	}
+	return h.found != nil, nil
+}
+
 // run tries the seeds until one finds the bug, or the CPU time exceeds the value of -budget.
 func (h *plantHunt) run(ctx context.Context, r *runner, cpu *cpuMeter) error {
 	o := r.o
@@ -133,19 +134,11 @@ func (h *plantHunt) run(ctx context.Context, r *runner, cpu *cpuMeter) error {
 		duration := o.durationOr(max(plantDuration(seed), h.plant.Duration))
 		jobs = append(jobs, job{seed: seed, scenario: h.plant.Scenario, duration: duration, options: h.plant.Options(h.options)})
 	}
-	var failed error
-	err := r.each(ctx, jobs, func(x *outcome) bool {
-		failed = h.take(ctx, x)
+	return r.each(ctx, jobs, func(x *outcome) (bool, error) {
+		err := h.take(ctx, x)
 		cpu.charge(x)
-		return failed == nil && h.found == nil && (!o.budgeted || cpu.spent < o.budget)
+		return h.found == nil && cpu.spent < o.budgetOr(math.MaxInt64), err
 	})
-	if failed != nil {
-		return failed
-	}
-	if h.found != nil && errors.Is(err, context.Canceled) {
-		err = nil
-	}
-	return err
 }
 
 // shrink shrinks the run that found the bug, and appends the result to all. It omits a result that

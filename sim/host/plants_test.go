@@ -1,24 +1,20 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/sim/engine"
 	"github.com/moldau/moldau/sim/plant"
 	"github.com/moldau/moldau/sim/scenario"
 )
 
 func TestListPlants(t *testing.T) {
-	var out bytes.Buffer
-	status := host(t.Context(), []string{"plants", "-names"}, &out, &out)
-	names := strings.Fields(out.String())
-	if status != exitOK || len(names) != len(plant.All()) || names[0] != plant.All()[0].Name {
-		t.Errorf("status %d\n%s", status, out.String())
+	names := strings.Fields(runHost(t, t.TempDir(), "plants -names", exitOK))
+	if len(names) != len(plant.All()) || names[0] != plant.All()[0].Name {
+		t.Error(names)
 	}
 }
 
@@ -55,27 +51,15 @@ func TestAnyFailureFindsPlantWithoutCheckers(t *testing.T) {
 // the clients have an independent implementation of the format.
 func TestMistakeMadeBothWays(t *testing.T) {
 	peer.Heavy(t) // builds a guest
-	if _, note, err := engine.Choose(""); err != nil {
-		t.Fatal(err)
-	} else if note != "" {
-		peer.Skip(t, "native engine", "the other one takes minutes; "+note)
-	}
+	nativeEngine(t)
 	t.Chdir("../..") // guests are built from the module's root
-	var out, errs bytes.Buffer
-	status := host(t.Context(), strings.Fields("plants -only format-of-its-own -seeds 1-10 -jobs 1 -out "+t.TempDir()), &out, &errs)
-	if status != exitOK || !strings.Contains(out.String(), "log-order corrupt") {
-		t.Fatalf("status %d\n%s%s", status, out.String(), errs.String())
-	}
+	out := runHost(t, t.TempDir(), "plants -only format-of-its-own -seeds 1-10 -jobs 1", exitOK, "log-order corrupt")
 	// The printed command replays the failure, and the same run passes without the bug.
-	replay := regexp.MustCompile(`make sim SEED=(\d+) SCENARIO=topic-config-changes ENGINE=native PLANT=format-of-its-own DURATION=10s`).FindStringSubmatch(out.String())
+	replay := regexp.MustCompile(`make sim SEED=(\d+) SCENARIO=topic-config-changes ENGINE=native PLANT=format-of-its-own DURATION=10s`).FindStringSubmatch(out)
 	if replay == nil {
-		t.Fatalf("the replay command is missing:\n%s", &out)
+		t.Fatalf("the replay command is missing:\n%s", out)
 	}
 	for name, want := range map[string]int{"format-of-its-own": exitViolation, plant.None: exitOK} {
-		args := []string{"run", "-plant", name, "-seeds", replay[1], "-scenario", "topic-config-changes", "-duration", "10s", "-out", t.TempDir()}
-		status = host(t.Context(), args, &out, &errs)
-		if status != want {
-			t.Errorf("%v: status %d, want %d\n%s%s", args, status, want, &out, &errs)
-		}
+		runHost(t, t.TempDir(), "run -scenario topic-config-changes -duration 10s -plant "+name+" -seeds "+replay[1], want)
 	}
 }

@@ -184,7 +184,7 @@ func (h *plantHunt) store(ctx context.Context, r *runner, out io.Writer) (stored
 		}
 		r.o.seeds = r.o.seeds[slices.Index(r.o.seeds, h.found.job.seed)+1:]
 		h.found = nil
-		err = h.run(ctx, r, newCPUMeter(ownCPU))
+		err = h.run(ctx, r, newCPUMeter())
 		if err != nil {
 			return false, err
 		}

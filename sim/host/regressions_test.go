@@ -3,12 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/sim/plant"
 	"github.com/moldau/moldau/sim/scenario"
 )
@@ -17,14 +15,8 @@ const storedDir = root + "/" + regressionsDir
 
 func selected(t *testing.T, args ...string) []string {
 	t.Helper()
-	o, err := parseOptions(args, io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	paths, err := o.selectRegressions(storedDir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	paths, err := parsed(t, args...).selectRegressions(storedDir)
+	must(t, err)
 	return paths
 }
 
@@ -66,7 +58,7 @@ func TestSchedulesOfRegression(t *testing.T) {
 		return func(_ context.Context, j job) (*outcome, error) {
 			x := &outcome{job: j}
 			if slices.Contains(options, strings.TrimPrefix(j.options, "rounds=none ")) {
-				x.report.Verdicts = []linearizability.Verdict{{Status: linearizability.StatusViolation, Checker: "groups"}}
+				x.report = violationOf("groups")
 			}
 			return x, nil
 		}

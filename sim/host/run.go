@@ -29,7 +29,7 @@ func (r *runner) batch(ctx context.Context, jobs []job, keepGoing bool, out io.W
 	t := newTally()
 	var failures []string     // repeated before the summary, because the reports are long
 	var violations []*outcome // to shrink
-	err := r.each(ctx, jobs, func(o *outcome) bool {
+	err := r.each(ctx, jobs, func(o *outcome) (bool, error) {
 		if len(jobs) == 1 {
 			r.introduce(out, o)
 		}
@@ -46,7 +46,7 @@ func (r *runner) batch(ctx context.Context, jobs []job, keepGoing bool, out io.W
 		} else if r.o.timeline {
 			fmt.Fprintln(out, "timeline:", filepath.Join(r.failureDir(o), timelineFile))
 		}
-		return keepGoing || o.status() == exitOK
+		return keepGoing || o.status() == exitOK, nil
 	})
 	if len(jobs) > 1 {
 		t.reportMarks(out, ".")
@@ -73,11 +73,13 @@ func (r *runner) notOK(o *outcome) string {
 	return fmt.Sprintf("not ok: %s: %s", r.replay(o), firstLine(o))
 }
 
-// reportOutages prints the durations of append outages and whether they are within the scenarios'
-// guarantees.
+// reportOutages prints the virtual time until appends resumed in each scenario, and whether it is
+// within the scenarios' guarantees.
 func (t *tally) reportOutages(out io.Writer) {
-	for _, line := range t.available() {
-		fmt.Fprintln(out, line)
+	for _, name := range slices.Sorted(maps.Keys(t.outages)) {
+		of := slices.Sorted(slices.Values(t.outages[name]))
+		at := func(q float64) time.Duration { return quantile(of, q).Round(time.Millisecond) }
+		fmt.Fprintf(out, "%s: %d faults interrupted appends; appends resumed after %s p50, %s p99, %s max\n", name, len(of), at(0.5), at(0.99), at(1))
 	}
 	lines, late := t.resumed()
 	for _, line := range lines {
@@ -90,20 +92,19 @@ func (t *tally) reportOutages(out io.Writer) {
 
 // tally accumulates the statistics of runs.
 type tally struct {
-	began          time.Time
-	beganCPU       time.Duration
-	status         int
-	runs, bad      int
-	events, acked  int64
-	faults, ops    int64
-	requests       int64 // client requests
-	virtual        time.Duration
-	cpu            time.Duration // CPU time of the guests
-	start          time.Duration // total startup time of the guests, if known
-	marks          map[string]int64
-	pairs          pairs
-	violationsSeen []string
-	outages        map[string][]time.Duration // by scenario
+	began         time.Time
+	beganCPU      time.Duration
+	status        int
+	runs, bad     int
+	events, acked int64
+	faults, ops   int64
+	requests      int64 // client requests
+	virtual       time.Duration
+	cpu           time.Duration // CPU time of the guests
+	start         time.Duration // total startup time of the guests, if known
+	marks         map[string]int64
+	pairs         pairs
+	outages       map[string][]time.Duration // by scenario
 }
 
 func newTally() *tally {
@@ -117,15 +118,14 @@ func (t *tally) add(o *outcome) {
 	if o.status() != exitOK {
 		t.bad++
 		t.status = max(t.status, o.status())
-		t.violationsSeen = append(t.violationsSeen, fmt.Sprintf("%s-%d %s", o.job.scenario, o.job.seed, o.verdict()))
 	}
 	if len(o.report.Outages) > 0 {
 		t.outages[o.job.scenario] = append(t.outages[o.job.scenario], o.report.Outages...)
 	}
-	if o.output == nil || o.output.done == nil {
+	d := o.output.done
+	if d == nil {
 		return
 	}
-	d := o.output.done
 	t.events, t.faults, t.ops, t.acked = t.events+d.Events, t.faults+d.Faults, t.ops+d.Ops, t.acked+d.Acked
 	t.pairs.add(&d.Setup)
 	t.requests += d.Requests
@@ -133,19 +133,6 @@ func (t *tally) add(o *outcome) {
 	for name, n := range d.Marks {
 		t.marks[name] += n
 	}
-}
-
-// available returns one line for each scenario that interrupts appends. The line gives the virtual
-// time until appends resumed.
-func (t *tally) available() (lines []string) {
-	for _, name := range slices.Sorted(maps.Keys(t.outages)) {
-		of := slices.Sorted(slices.Values(t.outages[name]))
-		at := func(quantile float64) time.Duration {
-			return of[min(len(of)-1, int(quantile*float64(len(of))))].Round(time.Millisecond)
-		}
-		lines = append(lines, fmt.Sprintf("%s: %d faults interrupted appends; appends resumed after %s p50, %s p99, %s max", name, len(of), at(0.5), at(0.99), at(1)))
-	}
-	return lines
 }
 
 // summary returns the last line of a batch.

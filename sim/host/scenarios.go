@@ -27,24 +27,21 @@ func runScenarios(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if len(o.seeds) == 0 {
 		return exitBroken, errors.New("no seeds: make sim-scenarios SEEDS=1-2")
 	}
-	if !o.named {
-		o.scenarios = scenario.All()
-	}
-	r, err := newRunner(ctx, o, o.engine, out)
+	r, err := newSweepRunner(ctx, o, out)
 	if err != nil {
 		return exitBroken, err
 	}
 	defer r.close()
 	c := newContributions(plant.All())
 	status := exitOK
-	err = r.each(ctx, o.jobsOf(), func(x *outcome) bool {
-		if x.status() != exitOK {
-			status = max(status, x.status())
-			fmt.Fprintf(out, "not ok: %s: %s\n", r.replay(x), firstLine(x))
-			return true
+	err = r.each(ctx, o.jobsOf(), func(x *outcome) (bool, error) {
+		status = max(status, x.status())
+		if x.status() == exitOK {
+			c.addRun(x.job.scenario, x.output.done.Marks)
+		} else {
+			fmt.Fprintln(out, r.notOK(x))
 		}
-		c.addRun(x.job.scenario, x.output.done.Marks)
-		return true
+		return true, nil
 	})
 	if err != nil {
 		return exitBroken, err

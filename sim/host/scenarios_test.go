@@ -1,9 +1,6 @@
 package main
 
 import (
-	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -13,24 +10,15 @@ import (
 
 func TestFormerNamesSelectScenarios(t *testing.T) {
 	// A run that was saved with a plant has the former name of the plant's scenario.
-	saved := filepath.Join(t.TempDir(), scenarioFile)
 	text := `{"scenario": "configs", "seed": "1", "duration": "5s", "engine": "", "plant": "format-of-its-own", "options": ""}`
-	err := os.WriteFile(saved, []byte(text), 0o644)
-	if err != nil {
-		t.Fatal(err)
-	}
+	saved := writeFile(t, t.TempDir(), scenarioFile, text)
 	for _, args := range [][]string{
 		{"-seeds", "1", "-scenario", "configs"},
 		{"-seeds", "1", "-scenario", "configs,topic-config-changes"},
 		{"-seeds", "1", "-scenario", "configs", "-plant", "format-of-its-own"},
 		{"-file", saved},
 	} {
-		o, err := parseOptions(args, io.Discard)
-		if err != nil {
-			t.Errorf("%v: %v", args, err)
-			continue
-		}
-		jobs := o.jobsOf()
+		jobs := parsed(t, args...).jobsOf()
 		if len(jobs) != 1 || jobs[0].scenario != "topic-config-changes" {
 			t.Errorf("%v selects %+v", args, jobs)
 		}

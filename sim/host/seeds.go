@@ -24,14 +24,17 @@ func parseSeeds(text string) (seeds []uint64, err error) {
 		if b < a || b-a >= uint64(seedsMax-len(seeds)) {
 			return nil, fmt.Errorf("seeds %q: the range is descending or has more than %d seeds", part, seedsMax)
 		}
-		for seed := a; ; seed++ {
-			seeds = append(seeds, seed)
-			if seed == b {
-				break
-			}
-		}
+		seeds = append(seeds, seedsFrom(a, int(b-a)+1)...)
 	}
 	return seeds, nil
+}
+
+// seedsFrom returns n consecutive seeds.
+func seedsFrom(first uint64, n int) (seeds []uint64) {
+	for i := range uint64(n) {
+		seeds = append(seeds, first+i)
+	}
+	return seeds
 }
 
 // formatSeeds formats ascending seeds as ranges.
