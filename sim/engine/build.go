@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -30,11 +31,8 @@ func Build(ctx context.Context, c Config) (*Guest, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := c.Out
-	if out == "" {
-		out = filepath.Join(dir, "out", "sim-build")
-	}
-	if out, err = filepath.Abs(out); err != nil {
+	out, err := filepath.Abs(cmp.Or(c.Out, filepath.Join(dir, "out", "sim-build")))
+	if err != nil {
 		return nil, err
 	}
 	b := builder{ctx: ctx, dir: dir, out: out}
@@ -142,24 +140,16 @@ func (b *builder) write(o *overlay.Overlay) (string, error) {
 	if file := filepath.Join(dir, "overlay.json"); exists(file) {
 		return file, nil
 	}
-	if err := os.MkdirAll(b.out, 0o755); err != nil {
-		return "", err
-	}
-	if _, err := o.Write(dir); err != nil {
-		return "", fmt.Errorf("overlay: %w", err)
-	}
-	return filepath.Join(dir, "overlay.json"), nil
+	return o.Write(dir)
 }
 
-// build builds a binary and returns its content-addressed path and its hash.
+// build builds a binary and returns its content-addressed path and its hash. The output
+// directory exists, because it has the overlay.
 func (b *builder) build(what string, env, flags []string, pkg string) (path, sum string, err error) {
 	// Each binary has its own staging path, so the go command can skip it when it is up to date.
 	// The binary is then copied to an immutable path.
 	key := sha256.Sum256([]byte(strings.Join(append(append([]string{what, pkg}, env...), flags...), "\x00")))
 	stage := filepath.Join(b.out, "stage-"+what+"-"+hex.EncodeToString(key[:])[:hashDigits])
-	if err := os.MkdirAll(b.out, 0o755); err != nil {
-		return "", "", err
-	}
 	args := append([]string{"build", "-trimpath", "-buildvcs=false", "-o", stage}, flags...)
 	if _, err := goCommand(b.ctx, b.dir, append(slices.Clone(plainEnv), env...), append(args, pkg)...); err != nil {
 		return "", "", err

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -56,56 +57,35 @@ const wasmSlowness = 5
 
 // Environment returns all of the guest's environment variables in a fixed order. Setting them for a
 // native guest under a debugger reproduces the run.
-func (p *Params) Environment() ([]string, error) {
-	pad := func(what, s string, width int) (string, error) {
+func (p *Params) Environment() (env []string, err error) {
+	text := func(name, what, s string, width int) {
 		if len(s) > width {
-			return "", fmt.Errorf("%s %q has %d bytes, more than the limit of %d", what, s, len(s), width)
+			err = cmp.Or(err, fmt.Errorf("%s %q has %d bytes, more than the limit of %d", what, s, len(s), width))
+		} else if strings.ContainsAny(s, "\x00\n") {
+			err = cmp.Or(err, fmt.Errorf("%s %q: must be one line of text", what, s))
 		}
-		if strings.ContainsAny(s, "\x00\n") {
-			return "", fmt.Errorf("%s %q: must be one line of text", what, s)
-		}
-		return s + strings.Repeat(" ", width-len(s)), nil
+		env = append(env, name+"="+s+strings.Repeat(" ", max(width-len(s), 0)))
 	}
-	number := func(what string, n uint64, width int) (string, error) {
+	number := func(name, what string, n uint64, width int) {
 		s := fmt.Sprintf("%0*d", width, n)
 		if len(s) > width {
-			return "", fmt.Errorf("%s %d: more than %d digits", what, n, width)
+			err = cmp.Or(err, fmt.Errorf("%s %d: more than %d digits", what, n, width))
 		}
-		return s, nil
+		env = append(env, name+"="+s)
 	}
 	if p.Duration < 0 {
 		return nil, fmt.Errorf("duration %v: must not be negative", p.Duration)
 	}
-	duration, err := number("duration in ms", uint64(p.Duration.Milliseconds()), durationWidth)
+	number("SIM_SEED", "seed", p.Seed, seedWidth)
+	text("SIM_SCENARIO", "scenario", p.Scenario, scenarioWidth)
+	number("SIM_DURATION_MS", "duration in ms", uint64(p.Duration.Milliseconds()), durationWidth)
+	number("SIM_EVENTS_MAX", "event budget", p.Events, budgetWidth)
+	number("SIM_READS_MAX", "clock read budget", p.Reads, budgetWidth)
+	text("SIM_OPTIONS", "options", p.Options, optionsWidth)
 	if err != nil {
 		return nil, err
 	}
-	events, err := number("event budget", p.Events, budgetWidth)
-	if err != nil {
-		return nil, err
-	}
-	reads, err := number("clock read budget", p.Reads, budgetWidth)
-	if err != nil {
-		return nil, err
-	}
-	scenario, err := pad("scenario", p.Scenario, scenarioWidth)
-	if err != nil {
-		return nil, err
-	}
-	options, err := pad("options", p.Options, optionsWidth)
-	if err != nil {
-		return nil, err
-	}
-	env := []string{
-		fmt.Sprintf("SIM_SEED=%0*d", seedWidth, p.Seed),
-		"SIM_SCENARIO=" + scenario,
-		"SIM_DURATION_MS=" + duration,
-		"SIM_EVENTS_MAX=" + events,
-		"SIM_READS_MAX=" + reads,
-		"SIM_OPTIONS=" + options,
-		"GOTRACEBACK=all",
-		"GODEBUG=",
-	}
+	env = append(env, "GOTRACEBACK=all", "GODEBUG=")
 	if p.CoverDir != "" {
 		env = append(env, "GOCOVERDIR=.")
 	}

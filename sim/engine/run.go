@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,18 +31,10 @@ func (g *Guest) Run(ctx context.Context, p Params) (Result, error) {
 	if g.Engine == Wasm {
 		slowness = wasmSlowness
 	}
-	if p.WallLimit == 0 {
-		p.WallLimit = slowness * WallLimitDefault
-	}
-	if p.CPULimit == 0 {
-		p.CPULimit = slowness * CPULimitDefault
-	}
-	if p.Memory == 0 {
-		p.Memory = MemoryDefault
-	}
-	if p.StdoutMax == 0 {
-		p.StdoutMax = StdoutMaxDefault
-	}
+	p.WallLimit = cmp.Or(p.WallLimit, slowness*WallLimitDefault)
+	p.CPULimit = cmp.Or(p.CPULimit, slowness*CPULimitDefault)
+	p.Memory = cmp.Or(p.Memory, MemoryDefault)
+	p.StdoutMax = cmp.Or(p.StdoutMax, StdoutMaxDefault)
 	r := run{guest: g, Params: p}
 	if err := r.do(ctx); err != nil {
 		return Result{}, fmt.Errorf("engine: %w", err)
@@ -111,8 +104,6 @@ func (r *run) process() (p *process, err error) {
 
 // await waits for the run to end and reports whether its process is still alive.
 func (r *run) await(ctx context.Context, p *process) (alive bool, err error) {
-	wall := time.NewTimer(r.WallLimit)
-	defer wall.Stop()
 	select {
 	case done := <-p.done:
 		r.result.CPU, r.result.Start, p.cpu = done.CPU-max(p.cpu, done.Ready), done.Start, done.CPU
@@ -120,7 +111,7 @@ func (r *run) await(ctx context.Context, p *process) (alive bool, err error) {
 	case err = <-p.ended:
 	case <-ctx.Done():
 		return false, errors.Join(ctx.Err(), ignoreDone(p.cmd.Process.Kill()), ignoreExit(<-p.ended))
-	case <-wall.C:
+	case <-time.After(r.WallLimit):
 		r.result.Ending = OverTime
 		if err := ignoreDone(p.cmd.Process.Signal(syscall.SIGQUIT)); err != nil {
 			return false, errors.Join(err, p.cmd.Process.Kill(), <-p.ended)
@@ -137,12 +128,10 @@ func (r *run) await(ctx context.Context, p *process) (alive bool, err error) {
 
 // afterQuit waits for a guest to print its stacks and exit after SIGQUIT.
 func afterQuit(p *process) error {
-	timer := time.NewTimer(quitTimeout)
-	defer timer.Stop()
 	select {
 	case err := <-p.ended:
 		return err
-	case <-timer.C:
+	case <-time.After(quitTimeout):
 		return errors.Join(ignoreDone(p.cmd.Process.Kill()), ignoreExit(<-p.ended))
 	}
 }

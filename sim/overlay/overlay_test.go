@@ -17,35 +17,42 @@ import (
 func here(t *testing.T) Toolchain {
 	t.Helper()
 	out, err := exec.Command("go", "env", "GOROOT", "GOVERSION").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	return Toolchain{Root: lines[0], Version: lines[1], Target: nativeTarget}
 }
+
+// allPatches returns the patches of the native overlay.
+func allPatches() []patch { return slices.Concat(runQueuePatches[:], nativePatches[:]) }
 
 // copied returns a modifiable toolchain that has only the patched files.
 func copied(t *testing.T) Toolchain {
 	t.Helper()
 	from, to := here(t), t.TempDir()
-	for _, p := range append(slices.Clone(runQueuePatches[:]), nativePatches[:]...) {
-		data, err := os.ReadFile(filepath.Join(from.Root, "src", p.file))
-		if err != nil {
-			t.Fatal(err)
-		}
-		write(t, filepath.Join(to, "src", p.file), string(data))
+	for _, p := range allPatches() {
+		write(t, filepath.Join(to, "src", p.file), read(t, filepath.Join(from.Root, "src", p.file)))
 	}
 	return Toolchain{Root: to, Version: from.Version, Target: nativeTarget}
 }
 
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	must(t, err)
+	return string(data)
+}
+
 func write(t *testing.T, path, text string) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must(t, os.WriteFile(path, []byte(text), 0o644))
 }
 
 // TestFits checks that the patches apply to the installed Go and give the same result twice.
@@ -55,13 +62,9 @@ func TestFits(t *testing.T) {
 			peer.Skip(t, "native engine", "the overlay does not know "+here(t).Version)
 		}
 		a, err := New(kind, here(t))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		b, err := New(kind, copied(t))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if a.Hash != b.Hash || !maps.Equal(a.Files, b.Files) {
 			t.Errorf("overlay %d of the same files differs from itself", kind)
 		}
@@ -71,7 +74,7 @@ func TestFits(t *testing.T) {
 // TestEachPatternOnce checks, for every patch, that a missing or duplicate pattern causes an error
 // that names the file and the patch.
 func TestEachPatternOnce(t *testing.T) {
-	for i, p := range append(slices.Clone(runQueuePatches[:]), nativePatches[:]...) {
+	for i, p := range allPatches() {
 		kind := RunQueue
 		if i >= len(runQueuePatches) {
 			kind = Native
@@ -79,16 +82,13 @@ func TestEachPatternOnce(t *testing.T) {
 		toolchain := copied(t)
 		toolchain.Version = TriedVersions[0]
 		path := filepath.Join(toolchain.Root, "src", p.file)
-		data, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		data := read(t, path)
 		if kind == Native && !slices.Contains(TriedVersions, here(t).Version) {
 			peer.Skip(t, "native engine", "the overlay does not know "+here(t).Version)
 		}
 		for how, text := range map[string]string{
-			"0 times": strings.Replace(string(data), p.old, "", 1),
-			"2 times": string(data) + p.old,
+			"0 times": strings.Replace(data, p.old, "", 1),
+			"2 times": data + p.old,
 		} {
 			write(t, path, text)
 			_, err := New(kind, toolchain)
@@ -130,16 +130,10 @@ func TestHash(t *testing.T) {
 func wazeroSources(t *testing.T) string {
 	t.Helper()
 	from, err := exec.Command("go", "list", "-f", "{{.Module.Dir}}", "github.com/tetratelabs/wazero").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	to := t.TempDir()
 	for _, p := range wazeroPatches {
-		data, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(from)), p.file))
-		if err != nil {
-			t.Fatal(err)
-		}
-		write(t, filepath.Join(to, p.file), string(data))
+		write(t, filepath.Join(to, p.file), read(t, filepath.Join(strings.TrimSpace(string(from)), p.file)))
 	}
 	return to
 }
@@ -149,9 +143,7 @@ func wazeroSources(t *testing.T) string {
 func TestWazero(t *testing.T) {
 	source, place, goMod := wazeroSources(t), filepath.FromSlash("/place"), filepath.FromSlash("/program/go.mod")
 	o, err := Wazero(source, place, goMod, "replaced")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	changed := filepath.Join(place, wazeroPatches[0].file)
 	if o.Files[goMod] != "replaced" || !strings.Contains(o.Files[changed], "c.simLoop()") {
 		t.Errorf("go.mod is %q, and %s, of %d bytes, is not changed", o.Files[goMod], changed, len(o.Files[changed]))
@@ -159,11 +151,7 @@ func TestWazero(t *testing.T) {
 	for _, p := range wazeroPatches {
 		source := wazeroSources(t)
 		path := filepath.Join(source, p.file)
-		data, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		write(t, path, strings.Replace(string(data), p.old, "", 1))
+		write(t, path, strings.Replace(read(t, path), p.old, "", 1))
 		if _, err := Wazero(source, place, goMod, ""); err == nil || !strings.Contains(err.Error(), p.file) || !strings.Contains(err.Error(), p.name) {
 			t.Errorf("without the pattern of %q: %v", p.name, err)
 		}
