@@ -151,14 +151,11 @@ func (w *World) renumbered(c *control, img *metaimage.Image) *control {
 	for r := range img.Records() {
 		switch r := r.(type) {
 		case *metarecord.RegisterBroker:
-			old := c.img.Broker(r.BrokerID)
-			if r.BrokerEpoch != old.BrokerEpoch {
-				x := *r
+			x := *r
+			if old := c.img.Broker(r.BrokerID); r.BrokerEpoch != old.BrokerEpoch {
 				x.BrokerEpoch = old.BrokerEpoch + 10
-				records = append(records, &x)
-				continue
 			}
-			records = append(records, r)
+			records = append(records, &x)
 		case *metarecord.Partition:
 			x := *r
 			if w.Out.Out(guard.C2Bump) && r.Leader != metaimage.NoLeader {
@@ -196,17 +193,19 @@ func (c *control) broker(i int) *metaimage.Broker { return c.img.Broker(idOf(i))
 func (w *World) heartbeatOthers(m *controller.Machine, c *control, id int32) {
 	for other, b := range c.img.Brokers() {
 		if other != id {
-			beat := kmsg.NewPtrBrokerHeartbeatRequest()
-			beat.BrokerID, beat.BrokerEpoch = other, b.BrokerEpoch
-			m.Heard(controller.Times{}, c.img, beat)
+			m.Heard(controller.Times{}, c.img, &kmsg.BrokerHeartbeatRequest{BrokerID: other, BrokerEpoch: b.BrokerEpoch})
 		}
 	}
 }
 
+// heartbeatOf returns the heartbeat of a broker that has all metadata.
+func (c *control) heartbeatOf(i int) *kmsg.BrokerHeartbeatRequest {
+	return &kmsg.BrokerHeartbeatRequest{Version: 2, BrokerID: idOf(i), BrokerEpoch: c.broker(i).BrokerEpoch, CurrentMetadataOffset: math.MaxInt64}
+}
+
 // heartbeat fences or unfences a broker.
 func (w *World) heartbeat(c *control, i int, fence bool) *control {
-	req := kmsg.NewPtrBrokerHeartbeatRequest()
-	req.Version, req.BrokerID, req.BrokerEpoch, req.CurrentMetadataOffset = 2, idOf(i), c.broker(i).BrokerEpoch, math.MaxInt64
+	req := c.heartbeatOf(i)
 	req.WantFence = fence
 	next, _ := w.decide(c, req)
 	return next
@@ -219,13 +218,11 @@ func (w *World) register(c *control, i int, k *disk, proof metarecord.Proof) *co
 	old := c.broker(i)
 	req.IncarnationID = kafka.UUID{byte(idOf(i)), byte(old.BrokerEpoch/10) + 1, 15: 202}
 	req.LogDirs = [][16]byte{dirOf(i, k.dir)}
-	l := kmsg.NewBrokerRegistrationRequestListener()
-	l.Name = "B"
-	req.Listeners = append(req.Listeners, l)
-	metadata, level := kmsg.NewBrokerRegistrationRequestFeature(), kmsg.NewBrokerRegistrationRequestFeature()
-	metadata.Name, metadata.MinSupportedVersion, metadata.MaxSupportedVersion = metaimage.FeatureMetadataVersion, 30, 33
-	level.Name, level.MaxSupportedVersion = metaimage.FeatureLevels, int16(metaimage.LevelNewest)
-	req.Features = append(req.Features, metadata, level)
+	req.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "B"}}
+	req.Features = []kmsg.BrokerRegistrationRequestFeature{
+		{Name: metaimage.FeatureMetadataVersion, MinSupportedVersion: 30, MaxSupportedVersion: 33},
+		{Name: metaimage.FeatureLevels, MaxSupportedVersion: int16(metaimage.LevelNewest)},
+	}
 	proof.SetOn(req)
 	next, reply := w.decide(c, req)
 	code := kafka.ErrorCode(reply.(*kmsg.BrokerRegistrationResponse).ErrorCode)
@@ -237,23 +234,18 @@ func (w *World) register(c *control, i int, k *disk, proof metarecord.Proof) *co
 func (w *World) alter(c *control, from int, epoch int64, p *replica.Proposal) (*control, replica.ProposalResult) {
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version, req.BrokerID, req.BrokerEpoch = 3, idOf(from), epoch
-	t := kmsg.NewAlterPartitionRequestTopic()
-	t.TopicID = topicID
-	ap := kmsg.NewAlterPartitionRequestTopicPartition()
-	ap.LeaderEpoch, ap.PartitionEpoch, ap.LeaderRecoveryState = p.LeaderEpoch, p.PartitionEpoch, metaimage.Recovering
+	ap := kmsg.AlterPartitionRequestTopicPartition{LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, LeaderRecoveryState: metaimage.Recovering}
 	if p.Recovered {
 		ap.LeaderRecoveryState = metaimage.Recovered
 	}
 	for _, m := range p.ISR {
-		member := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
-		member.BrokerID, member.BrokerEpoch = m.Broker, m.Epoch
+		member := kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: m.Broker, BrokerEpoch: m.Epoch}
 		if slices.Contains(p.Whole, m.Broker) {
 			metarecord.SetUndoubt(&member)
 		}
 		ap.NewEpochISR = append(ap.NewEpochISR, member)
 	}
-	t.Partitions = append(t.Partitions, ap)
-	req.Topics = append(req.Topics, t)
+	req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: topicID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{ap}}}
 	next, reply := w.decide(c, req)
 	r := reply.(*kmsg.AlterPartitionResponse)
 	result := replica.ProposalResult{Attempt: p.Attempt, Code: kafka.ErrorCode(r.ErrorCode)}
@@ -278,13 +270,10 @@ func (w *World) elect(c *control, unclean bool) *control {
 
 // setMinISR changes min.insync.replicas.
 func (w *World) setMinISR(c *control, n int) *control {
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Version = 1
-	r := kmsg.NewIncrementalAlterConfigsRequestResource()
-	r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeTopic, topicName
-	value := strconv.Itoa(n)
-	r.Configs = []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "min.insync.replicas", Value: &value}}
-	req.Resources = append(req.Resources, r)
+	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topicName,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "min.insync.replicas", Value: new(strconv.Itoa(n))}},
+	}}}
 	next, _ := w.decide(c, req)
 	return next
 }

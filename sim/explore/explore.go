@@ -78,11 +78,10 @@ func Explore(w World, o Options) Result {
 }
 
 func explore(w World, o Options) (*search, Result) {
-	w.fill()
 	if o.StatesMax <= 0 || o.StatesMax > math.MaxUint32 {
 		o.StatesMax = math.MaxUint32
 	}
-	s := &search{x: newWorker(&w), o: o}
+	s := &search{x: newWorker(w), o: o}
 	r := Result{World: w.Name}
 	begin, steps, violation := s.x.script(w.Prefix)
 	if violation != "" {

@@ -36,12 +36,10 @@ func TestWorlds(t *testing.T) {
 
 // An acknowledged batch is not truncated unless another broker has led since.
 func TestCutWithoutAnotherLeader(t *testing.T) {
-	w := World{Appends: 1}
-	w.fill()
-	x := newWorker(&w)
+	x := newWorker(World{Appends: 1})
 	s, _, violation := x.script("append A; sync A")
 	b := x.brokers.get(s.brokers[0]).clone()
-	b.drive(&w, func(_ *replica.Replica, ready *replica.Ready) {
+	b.drive(x.w, func(_ *replica.Replica, ready *replica.Ready) {
 		ready.Ops = append(ready.Ops, seglog.Op{Kind: seglog.OpTruncate, Offset: 0})
 	})
 	if violation != "" || !strings.HasPrefix(b.violation, "P5: a1 is truncated") {
@@ -66,13 +64,12 @@ func TestLastKnownLeaderLoses(t *testing.T) {
 // full metadata and must match too.
 func TestEqualEncodingsHaveEqualFutures(t *testing.T) {
 	for _, w := range append(Full(), World{Name: "much", Appends: 3, Crashes: 3, Elections: 6, Fences: 3, Alters: 3, Held: 2, Lags: 1, Torn: true, Reports: true}) {
-		w.fill()
 		verbose := w
 		verbose.Verbose = true
-		shared := newWorker(&w)
+		shared := newWorker(w)
 		for seed := range uint64(40) {
 			rng := rand.New(rand.NewPCG(seed, 1))
-			own, full := forgetful(&w), forgetful(&verbose)
+			own, full := forgetful(w), forgetful(verbose)
 			s, o, v := shared.initial(), own.initial(), full.initial()
 			for range 40 {
 				all := shared.successors(&s)
@@ -102,7 +99,7 @@ func TestEqualEncodingsHaveEqualFutures(t *testing.T) {
 }
 
 // forgetful returns a worker without memoization.
-func forgetful(w *World) *worker {
+func forgetful(w World) *worker {
 	x := newWorker(w)
 	x.forget, x.controls.fresh, x.brokers.fresh, x.pasts.fresh, x.helds.fresh = true, true, true, true, true
 	return x
@@ -190,9 +187,7 @@ func TestSteps(t *testing.T) {
 
 // An impossible step ends a script with an error.
 func TestScript(t *testing.T) {
-	w := World{Appends: 1, Crashes: 1, Elections: 1}
-	w.fill()
-	x := newWorker(&w)
+	x := newWorker(World{Appends: 1, Crashes: 1, Elections: 1})
 	if _, steps, violation := x.script("append A; sync A\nfetch B"); violation != "" || len(steps) != 3 {
 		t.Errorf("%q after %q", violation, steps)
 	}
@@ -209,9 +204,8 @@ func TestScript(t *testing.T) {
 // all deletions needs 14 steps and a minute to find this case.
 func TestEmptyLogWithAnotherStart(t *testing.T) {
 	w := World{Appends: 1, Deletes: 1, Fences: 1, Elections: 1, Alters: 1, SlowLogStart: true}
-	w.fill()
 	const before = "append A; sync A; fence A; fetch B; sync B; fetch B; delete A; learn B; fetch C; learn C; fetch C"
-	x := newWorker(&w)
+	x := newWorker(w)
 	if _, _, violation := x.script(before); violation != "" {
 		t.Fatal(violation)
 	}
@@ -235,8 +229,7 @@ func TestHighWatermarkWaitsForArrivals(t *testing.T) {
 	} {
 		w := joining()
 		w.Arrivals = c.arrivals
-		w.fill()
-		x := newWorker(&w)
+		x := newWorker(w)
 		s, _, violation := x.script(c.steps)
 		if hw := x.brokers.get(s.brokers[0]).status.HighWatermark; violation != "" || hw != c.hw {
 			t.Errorf("arrivals %t, %s: the high watermark is %d, not %d; %q", c.arrivals, c.steps, hw, c.hw, violation)

@@ -58,14 +58,11 @@ func (m *message) String() string {
 }
 
 func proposalText(p *replica.Proposal) string {
-	s := "ISR {"
-	for i, m := range p.ISR {
-		if i > 0 {
-			s += ","
-		}
-		s += name(int(m.Broker) - 1)
+	var isr []int32
+	for _, m := range p.ISR {
+		isr = append(isr, m.Broker)
 	}
-	return s + fmt.Sprintf("}, epochs %d/%d", p.LeaderEpoch, p.PartitionEpoch)
+	return fmt.Sprintf("ISR %s, epochs %d/%d", members(isr), p.LeaderEpoch, p.PartitionEpoch)
 }
 
 // held holds the delayed messages, oldest first.

@@ -12,23 +12,20 @@ import (
 // move takes a step. It updates the affected parts and the spent budgets.
 func (x *worker) move(s state, by step) (state, outcome) {
 	w, i := x.w, by.broker()
+	s.spent += needs[by.kind()] &^ of(spentAlters) // only a proposal that changes the metadata spends one
 	switch by.kind() {
 	case stepAppend:
-		value := uint8(s.spent.get(spentAppends) + 1)
-		s.spent = s.spent.plus(spentAppends)
+		value := uint8(s.spent.get(spentAppends))
 		by = makeStep(stepAppend, i, int(value))
 		return x.one(s, by, func(b *broker) bool { return b.produce(w, value) })
 	case stepLag:
-		s.spent = s.spent.plus(spentLags)
 		return x.one(s, by, func(b *broker) bool { b.lag(w); return b.status.Leader })
 	case stepDelete:
-		s.spent = s.spent.plus(spentDeletes)
 		return x.one(s, by, func(b *broker) bool {
 			b.drive(w, func(r *replica.Replica, ready *replica.Ready) { r.DeleteRecords(-1, tokenDelete, ready) })
 			return b.status.Leader
 		})
 	case stepFailWrite:
-		s.spent = s.spent.plus(spentFailures)
 		return x.one(s, by, func(b *broker) bool { return b.failWrite(w) })
 	case stepWrite, stepSync, stepCut, stepLogStart:
 		return x.one(s, by, func(b *broker) bool { return b.finish(w, by.kind()) })
@@ -41,7 +38,6 @@ func (x *worker) move(s state, by step) (state, outcome) {
 			return had && !b.up
 		})
 	case stepRecover:
-		s.spent = s.spent.plus(spentCrashes)
 		return x.one(s, by, func(b *broker) bool {
 			if b.up {
 				return false
@@ -88,12 +84,8 @@ func (b *broker) finish(w *World, kind stepKind) bool {
 // ended takes a step that ends a process and determines what remains on its disk.
 func (x *worker) ended(s state, by step) (state, outcome) {
 	w, i := x.w, by.broker()
-	s.spent = s.spent.plus(spentCrashes)
-	switch by.kind() {
-	case stepRot:
-		s.spent = s.spent.plus(spentRots).lose(i)
-	case stepReplace:
-		s.spent = s.spent.plus(spentReplaced).lose(i)
+	if by.kind() == stepRot || by.kind() == stepReplace {
+		s.spent = s.spent.lose(i)
 	}
 	return x.one(s, by, func(b *broker) bool {
 		k := &b.disk
@@ -137,12 +129,8 @@ func (x *worker) sent(s state, by step) (state, outcome) {
 	if !ok {
 		return s, outcome{none: true}
 	}
-	switch by.kind() {
-	case stepFetch:
+	if by.kind() == stepFetch {
 		return x.fetched(s, i, leader)
-	case stepReport:
-	default:
-		s.spent = s.spent.plus(spentHeld)
 	}
 	return x.pair(s, by, leader, func(b, l *broker, h *held) (*held, bool) {
 		m := b.request(i)
@@ -238,14 +226,6 @@ func (x *worker) deliver(s state, by step) (state, outcome) {
 // decided takes a step that involves the controller.
 func (x *worker) decided(s state, by step) (state, outcome) {
 	w, i, before := x.w, by.broker(), s.control
-	switch by.kind() {
-	case stepFence:
-		s.spent = s.spent.plus(spentFences)
-	case stepElect, stepElectUnclean, stepSetMinISR, stepReassign:
-		s.spent = s.spent.plus(spentOperator)
-	case stepLoseResponse, stepHoldAlter:
-		s.spent = s.spent.plus(spentHeld)
-	}
 	switch by.kind() {
 	case stepHoldAlter:
 		return x.pair(s, by, i, func(b, _ *broker, h *held) (*held, bool) { return x.holdAlter(b, i, h) })

@@ -58,13 +58,16 @@ type recoveryRun struct {
 
 const recoveryRoot = "/data"
 
-type noEvents struct{}
-
-func (noEvents) Emit(event.Event) {}
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 func recoveryConfig(fs *memfs.FS, clk *manual.Clock, direct int) logdir.Config {
 	return logdir.Config{
-		FS: fs, Clock: clk, Entropy: zero{}, Path: recoveryRoot, Events: noEvents{}, JournalBytes: 128 << 10, JournalBlockBytes: 64 << 10,
+		FS: fs, Clock: clk, Entropy: zero{}, Path: recoveryRoot, Events: event.Discard{}, JournalBytes: 128 << 10, JournalBlockBytes: 64 << 10,
 		DirectFilesMax: direct, SyncLanes: 1, RecoveryLanes: 1,
 	}
 }
@@ -125,18 +128,12 @@ func (r *recoveryRun) append() {
 	r.value++
 	var b batch.Builder
 	b.Reset(batch.BuilderOptions{})
-	if err := b.Append(batch.NewRecord{Timestamp: 1, Value: bytes.Repeat([]byte{r.value}, 600)}); err != nil {
-		r.t.Fatal(err)
-	}
+	must(r.t, b.Append(batch.NewRecord{Timestamp: 1, Value: bytes.Repeat([]byte{r.value}, 600)}))
 	out, err := b.Build(batch.NewCodecs(batch.Limits{}))
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	must(r.t, err)
 	data := bytes.Clone(out)
 	h, err := batch.ParseHeader(data)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	must(r.t, err)
 	op := r.log.Append(0, seglog.BatchOf(&h), 1, buffer.Own(data))
 	r.mu.Lock()
 	r.now.log = append(r.now.log, bytes.Clone(data))
@@ -176,36 +173,24 @@ func (r *recoveryRun) hook(call memfs.Call) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for range recoveryDraws {
-		p := r.now
-		p.log = slices.Clone(p.log)
-		p.fs = r.fs.CrashClone(r.rng)
-		r.points = append(r.points, p)
-	}
+	p := r.now
+	p.log = slices.Clone(p.log)
+	p.fs = r.fs.CrashClone(r.rng)
+	r.points = append(r.points, p)
 	return nil
 }
-
-// recoveryDraws is the number of random outcomes that are drawn for each power loss.
-const recoveryDraws = 1
 
 // recoveryPoints executes a sequence and returns the disks after all of its power losses.
 func recoveryPoints(t *testing.T, sequence string, direct int, seed uint64) []deadDisk {
 	r := &recoveryRun{t: t, fs: memfs.New(), clk: manual.New(), rng: rand.New(rand.NewPCG(seed, 7)), completed: map[seglog.DoneKind]int64{}}
 	r.cond.L = &r.mu
-	err := r.fs.MkdirAll(recoveryRoot)
-	if err == nil {
-		err = r.fs.SyncDir("/")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r.d, err = logdir.Open(recoveryConfig(r.fs, r.clk, direct)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, r.fs.MkdirAll(recoveryRoot))
+	must(t, r.fs.SyncDir("/"))
+	var err error
+	r.d, err = logdir.Open(recoveryConfig(r.fs, r.clk, direct))
+	must(t, err)
 	parts, err := r.d.Create([]logdir.Spec{{Topic: topicName, ID: partitionID}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	r.p = parts[0]
 	r.p.Bind(r, 0)
 	cfg := seglog.DefaultConfig()
@@ -216,9 +201,7 @@ func recoveryPoints(t *testing.T, sequence string, direct int, seed uint64) []de
 		r.order(kind)
 	}
 	r.fs.OnCall(nil)
-	if err := r.d.Close(false, 0); err != nil {
-		t.Fatal(err)
-	}
+	must(t, r.d.Close(false, 0))
 	return r.points
 }
 
@@ -295,18 +278,15 @@ func TestRecoverySmallWorld(t *testing.T) {
 	if testing.Short() {
 		length = 2
 	}
-	var sequences []string
-	for level, all := 0, []string{""}; level < length; level++ {
-		var next []string
-		for _, s := range all {
+	sequences := []string{""}
+	for range length {
+		var longer []string
+		for _, s := range sequences {
 			for _, kind := range recoveryOrders {
-				next = append(next, s+string(kind))
+				longer = append(longer, s+string(kind))
 			}
 		}
-		all = next
-		if level == length-1 {
-			sequences = all
-		}
+		sequences = longer
 	}
 	losses, again, doubts := 0, 0, 0
 	for n, sequence := range sequences {

@@ -3,7 +3,6 @@ package explore
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,7 +48,6 @@ func (x *worker) actedOn(s state, by step) (state, outcome) {
 		return o
 	})
 	s.control = o.b
-	s.spent = s.spent.plus(spentReported)
 	return s, o
 }
 
@@ -74,11 +72,7 @@ func (w *World) report(c *control, by step) *control {
 
 // reportingHeartbeat returns the heartbeat of broker i during a step.
 func reportingHeartbeat(c *control, i int, by step) *kmsg.BrokerHeartbeatRequest {
-	req := kmsg.NewPtrBrokerHeartbeatRequest()
-	req.Version = 2
-	req.BrokerID = idOf(i)
-	req.BrokerEpoch = c.broker(i).BrokerEpoch
-	req.CurrentMetadataOffset = math.MaxInt64
+	req := c.heartbeatOf(i)
 
 	links := map[bool][]byte{}
 	for peer := range Brokers {

@@ -1,8 +1,6 @@
 package explore
 
-import (
-	"github.com/moldau/moldau/broker/replica"
-)
+import "github.com/moldau/moldau/broker/replica"
 
 // worker takes steps and memoizes their outcomes by the parts that they involve.
 type worker struct {
@@ -48,7 +46,11 @@ type outcome struct {
 	none      bool   // the step is impossible in this state
 }
 
-func newWorker(w *World) *worker { return &worker{w: w} }
+// newWorker returns a worker for a copy of w that has the defaults.
+func newWorker(w World) *worker {
+	w.fill()
+	return &worker{w: &w}
+}
 
 // memoized returns the cached outcome of q, or computes it with work.
 func (x *worker) memoized(q query, work func() outcome) outcome {

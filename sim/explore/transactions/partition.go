@@ -1,6 +1,8 @@
 package transactions
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/coord"
@@ -63,14 +65,10 @@ func (x *world) produce(r *request, done func(kafka.ErrorCode)) {
 }
 
 func (x *world) admit(r *request, p *partition, a *admission, done func(kafka.ErrorCode)) {
-	req := kmsg.NewPtrAddPartitionsToTxnRequest()
-	req.Version = 5
-	one := kmsg.NewAddPartitionsToTxnRequestTransaction()
-	one.TransactionalID, one.ProducerID, one.ProducerEpoch = transactionalID, r.by.ID, r.by.Epoch
-	topic := kmsg.NewAddPartitionsToTxnRequestTransactionTopic()
-	topic.Topic, topic.Partitions = topicName, []int32{int32(r.partition)}
-	one.Topics = append(one.Topics, topic)
-	req.Transactions = append(req.Transactions, one)
+	req := &kmsg.AddPartitionsToTxnRequest{Version: 5, Transactions: []kmsg.AddPartitionsToTxnRequestTransaction{{
+		TransactionalID: transactionalID, ProducerID: r.by.ID, ProducerEpoch: r.by.Epoch,
+		Topics: []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: topicName, Partitions: []int32{int32(r.partition)}}},
+	}}}
 	a.stale = false
 	x.send("admission of "+r.String(), req, func(resp kmsg.Response) {
 		code := kafka.ErrorCode(resp.(*kmsg.AddPartitionsToTxnResponse).Transactions[0].Topics[0].Partitions[0].ErrorCode)
@@ -78,12 +76,7 @@ func (x *world) admit(r *request, p *partition, a *admission, done func(kafka.Er
 			x.admit(r, p, a, done)
 			return
 		}
-		for i, other := range p.asks {
-			if other == a {
-				p.asks = append(p.asks[:i:i], p.asks[i+1:]...)
-				break
-			}
-		}
+		p.asks = slices.DeleteFunc(p.asks, func(other *admission) bool { return other == a })
 		if code == kafka.ErrNone {
 			code = p.take(&seglog.Batch{ProducerID: r.by.ID, ProducerEpoch: r.by.Epoch, Transactional: true}, entry{by: r.by, txn: r.txn}, true)
 		}
@@ -93,12 +86,10 @@ func (x *world) admit(r *request, p *partition, a *admission, done func(kafka.Er
 
 // mark writes markers as a leader does.
 func (x *world) mark(req *kmsg.WriteTxnMarkersRequest) kmsg.Response {
-	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	m := &req.Markers[0]
-	out := kmsg.NewWriteTxnMarkersResponseMarker()
+	var out kmsg.WriteTxnMarkersResponseMarker
 	for _, t := range m.Topics {
-		topic := kmsg.NewWriteTxnMarkersResponseMarkerTopic()
-		topic.Topic = t.Topic
+		topic := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
 		for _, n := range t.Partitions {
 			p := x.parts[n]
 			for _, a := range p.asks {
@@ -106,13 +97,10 @@ func (x *world) mark(req *kmsg.WriteTxnMarkersRequest) kmsg.Response {
 			}
 			b := seglog.Batch{ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, BaseSequence: -1, Transactional: true}
 			b.EndsTransaction(m.Committed, m.CoordinatorEpoch, m.TransactionVersion)
-			one := kmsg.NewWriteTxnMarkersResponseMarkerTopicPartition()
-			one.Partition = n
-			one.ErrorCode = int16(p.take(&b, entry{by: coord.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, commit: m.Committed}, false))
-			topic.Partitions = append(topic.Partitions, one)
+			code := p.take(&b, entry{by: coord.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, commit: m.Committed}, false)
+			topic.Partitions = append(topic.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: n, ErrorCode: int16(code)})
 		}
 		out.Topics = append(out.Topics, topic)
 	}
-	resp.Markers = append(resp.Markers, out)
-	return resp
+	return &kmsg.WriteTxnMarkersResponse{Markers: []kmsg.WriteTxnMarkersResponseMarker{out}}
 }
