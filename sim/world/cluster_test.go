@@ -66,9 +66,7 @@ func clusterComesBack(t *testing.T, seed uint64) (installed int) {
 		for range 4 {
 			n := nodes[rng.IntN(len(nodes))]
 			if !n.Running() {
-				if err := n.Start(); err != nil {
-					t.Fatal(err)
-				}
+				must(t, n.Start())
 				moment(time.Second)
 				continue
 			}
@@ -86,9 +84,7 @@ func clusterComesBack(t *testing.T, seed uint64) (installed int) {
 		}
 		for _, n := range nodes {
 			if !n.Running() {
-				if err := n.Start(); err != nil {
-					t.Fatal(err)
-				}
+				must(t, n.Start())
 			}
 		}
 		for _, n := range nodes {
@@ -129,18 +125,14 @@ func TestIsolatedNodeDisconnectsClients(t *testing.T) {
 		w := newWorld(1)
 		nodes := threeNodes(w, world.Settings{})
 		for _, n := range nodes {
-			if err := n.Start(); err != nil {
-				t.Fatal(err)
-			}
+			must(t, n.Start())
 		}
 		client := w.Fabric.Join("client", nil)
 		var ended []chan error
 		for _, n := range nodes {
 			<-n.Ready()
 			c, err := client.Dial(n.Host+":9092", time.Second, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			if _, err := c.Write(kmsg.NewRequestFormatter().AppendRequest(nil, kmsg.NewPtrMetadataRequest(), 1)); err != nil { // ends the handshake
 				t.Fatal(err)
 			}
@@ -175,14 +167,11 @@ func TestStopWaitsForNoController(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, n := serving(t)
 		c, err := w.Fabric.Join("client", nil).Dial(n.Host+":9092", time.Second, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		add := kmsg.NewPtrAddRaftVoterRequest()
 		add.VoterID, add.VoterDirectoryID, add.TimeoutMillis = 2, [16]byte{2}, 60_000 // no such node exists, so the controller waits
-		if _, err := c.Write(kmsg.NewRequestFormatter().AppendRequest(nil, add, 1)); err != nil {
-			t.Fatal(err)
-		}
+		_, err = c.Write(kmsg.NewRequestFormatter().AppendRequest(nil, add, 1))
+		must(t, err)
 		time.Sleep(time.Second) // virtual time
 		began := time.Now()
 		if err := n.Stop(time.Minute); err != nil {

@@ -1,9 +1,9 @@
 package world_test
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"runtime/pprof"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -47,13 +47,7 @@ func TestCrashesLeaveNothing(t *testing.T) {
 		w := newWorld(1)
 		n := w.AddNode(world.NodeConfig{ID: 1, Settings: world.Settings{Shards: 2, Properties: crashSettings}})
 		draw := rand.New(rand.NewPCG(1, 2))
-		start := func() {
-			t.Helper()
-			if err := n.Start(); err != nil {
-				t.Fatal(err)
-			}
-		}
-		start()
+		must(t, n.Start())
 		<-n.Ready()
 		var goroutines int
 		var baseline int64
@@ -78,7 +72,7 @@ func TestCrashesLeaveNothing(t *testing.T) {
 				}
 				dead.check(t)
 			}
-			start()
+			must(t, n.Start())
 		}
 		<-n.Ready()
 		if err := n.Stop(time.Minute); err != nil {
@@ -153,18 +147,14 @@ func inBubble() int {
 
 // stacks returns the stacks of all goroutines, with identical stacks grouped.
 func stacks() string {
-	buf := make([]byte, 1<<20)
-	buf = buf[:runtime.Stack(buf, true)]
-	counts, order := map[string]int{}, []string{}
-	for _, g := range strings.Split(string(buf), "\n\n") {
-		_, rest, _ := strings.Cut(g, "\n")
-		if counts[rest]++; counts[rest] == 1 {
-			order = append(order, rest)
-		}
-	}
 	var b strings.Builder
-	for _, s := range order {
-		fmt.Fprintf(&b, "%d ×\n%s\n\n", counts[s], s)
-	}
+	_ = pprof.Lookup("goroutine").WriteTo(&b, 1) // writing to a builder cannot fail
 	return b.String()
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -43,7 +43,7 @@ func (j *joins) forget(of replica.Source) {
 // proposed adding other to the ISR, and the proposal has not been rejected.
 func (n *Node) AsksFor(other *Node, topic string, partition, partitionEpoch int32) bool {
 	p := n.process()
-	if p == nil {
+	if !p.exists() {
 		return false
 	}
 	p.joins.mu.Lock()

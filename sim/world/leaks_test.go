@@ -40,9 +40,7 @@ func TestOutlived(t *testing.T) {
 			end := sync.OnceFunc(func() { close(waited) })
 			defer end()
 			for life := range 2 {
-				if err := n.Start(); err != nil {
-					t.Fatal(err)
-				}
+				must(t, n.Start())
 				<-n.Ready()
 				if life == 1 {
 					n.Fence().Arm(simcore.Trap{Do: func() { go forever(waited) }})

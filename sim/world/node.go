@@ -77,8 +77,8 @@ type Node struct {
 
 	mu      sync.Mutex
 	cfg     NodeConfig
-	started int // number of processes so far
-	current *process
+	started int      // number of processes so far
+	current *process // the zero process before the first start
 }
 
 // AddNode adds a node without starting it.
@@ -89,7 +89,7 @@ func (w *World) AddNode(cfg NodeConfig) *Node {
 	}
 	n := &Node{
 		ID: cfg.ID, Host: host, world: w, streams: w.cfg.Streams.Sub(host), dirs: slices.Clone(cfg.LogDirs), cfg: cfg,
-		clock: simclock.New(w.cfg.Timebase, w.Marks),
+		clock: simclock.New(w.cfg.Timebase, w.Marks), current: &process{},
 	}
 	n.Disk = simfs.New(simfs.Config{
 		Node: host, Timebase: w.cfg.Timebase, Streams: n.streams.Sub("disk"), Marks: w.Marks, Atlas: w.Atlas,
@@ -175,6 +175,11 @@ type process struct {
 	broker *broker.Broker // nil once the process has ended
 }
 
+// exists is false for the zero process, whose channels and fence are nil.
+func (p *process) exists() bool { return p.number > 0 }
+
+func (p *process) alive() bool { return p.exists() && p.fence.Alive() }
+
 // outcome returns the result of the broker's Run method, if it has returned.
 func (p *process) outcome() (clean bool, err error) {
 	p.mu.Lock()
@@ -223,7 +228,7 @@ func (n *Node) Start() error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.current != nil && n.current.fence.Alive() {
+	if n.current.alive() {
 		return fmt.Errorf("%s is already running", n.Host)
 	}
 	n.started++
@@ -302,7 +307,7 @@ func (n *Node) crashed(p *process, b *broker.Broker, how simcore.Ending) {
 	n.world.scheduleLeakCheck(n.ID, p.name)
 }
 
-// process returns the latest process, or nil before the first start.
+// process returns the latest process, or the zero process before the first start.
 func (n *Node) process() *process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -311,44 +316,28 @@ func (n *Node) process() *process {
 
 // Fence returns the fence of the latest process, or nil before the first start. Callers arm traps
 // on it, and its Crash method kills the node.
-func (n *Node) Fence() *simcore.Fence {
-	if p := n.process(); p != nil {
-		return p.fence
-	}
-	return nil
-}
+func (n *Node) Fence() *simcore.Fence { return n.process().fence }
 
 // Running reports whether a process exists, even if it is paused or not ready.
-func (n *Node) Running() bool {
-	p := n.process()
-	return p != nil && p.fence.Alive()
-}
+func (n *Node) Running() bool { return n.process().alive() }
 
 // Ready returns a channel that is closed once the latest process is ready.
-func (n *Node) Ready() <-chan struct{} {
-	if p := n.process(); p != nil {
-		return p.ready
-	}
-	return nil
-}
+func (n *Node) Ready() <-chan struct{} { return n.process().ready }
 
 // Image returns the current metadata of the latest process, or nil if that process is not ready.
 func (n *Node) Image() *metaimage.Image {
 	p := n.process()
-	if p == nil {
-		return nil
-	}
 	select {
 	case <-p.ready:
+		return p.metadata()
 	default:
 		return nil
 	}
-	return p.metadata()
 }
 
 // Metadata is like Image, but also returns the image of a process that is not ready yet.
 func (n *Node) Metadata() *metaimage.Image {
-	if p := n.process(); p != nil {
+	if p := n.process(); p.exists() {
 		return p.metadata()
 	}
 	return nil
@@ -365,21 +354,11 @@ func (n *Node) CrossRackBytes() (network, store uint64) {
 }
 
 // Ended returns a channel that is closed when the latest process has ended for any reason.
-func (n *Node) Ended() <-chan struct{} {
-	if p := n.process(); p != nil {
-		return p.ended
-	}
-	return nil
-}
+func (n *Node) Ended() <-chan struct{} { return n.process().ended }
 
 // Lacking returns a channel that is closed when the latest process has lost a log directory or
 // found a damaged log. The affected partitions are unavailable on this node until it restarts.
-func (n *Node) Lacking() <-chan struct{} {
-	if p := n.process(); p != nil {
-		return p.dirLost
-	}
-	return nil
-}
+func (n *Node) Lacking() <-chan struct{} { return n.process().dirLost }
 
 // Kill ends the process as SIGKILL does. It reports whether a process was running.
 func (n *Node) Kill() bool { return n.Fence().Crash(simcore.Kill) }
@@ -427,7 +406,7 @@ var errEnded = errors.New("the process was killed before it stopped")
 // error with which the process exited.
 func (n *Node) Stop(limit time.Duration) error {
 	p := n.process()
-	if p == nil {
+	if !p.exists() {
 		return nil
 	}
 	n.world.Trace(n.Host, "stop requested")
@@ -444,7 +423,7 @@ func (n *Node) Stop(limit time.Duration) error {
 // Failure returns the error with which the latest process has exited, or nil.
 func (n *Node) Failure() error {
 	p := n.process()
-	if p == nil {
+	if !p.exists() {
 		return nil
 	}
 	_, err := p.outcome()
@@ -465,14 +444,4 @@ func (w *World) Await(ch <-chan struct{}, limit time.Duration) bool {
 }
 
 // Sleep waits for d. It returns false if stop is closed first.
-func (w *World) Sleep(d time.Duration, stop <-chan struct{}) bool {
-	late := make(chan struct{})
-	alarm := w.cfg.Timebase.AfterFunc(d, func() { close(late) })
-	defer alarm.Stop()
-	select {
-	case <-stop:
-		return false
-	case <-late:
-		return true
-	}
-}
+func (w *World) Sleep(d time.Duration, stop <-chan struct{}) bool { return !w.Await(stop, d) }

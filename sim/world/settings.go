@@ -17,8 +17,6 @@ type Settings struct {
 
 // InForce returns the properties and the tuning with which the latest process has started.
 func (n *Node) InForce() (config.Map, broker.Tuning) {
-	if p := n.process(); p != nil {
-		return p.static, p.tuning
-	}
-	return nil, broker.Tuning{}
+	p := n.process()
+	return p.static, p.tuning
 }

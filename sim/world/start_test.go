@@ -27,9 +27,7 @@ func TestFailedStartEnds(t *testing.T) {
 				}
 				return seen > nth
 			})
-			if err := n.Start(); err != nil {
-				t.Fatal(err)
-			}
+			must(t, n.Start())
 			late := time.After(startDecided)
 			select {
 			case <-n.Ready():
@@ -49,9 +47,7 @@ func serving(t *testing.T) (*world.World, *world.Node) {
 	t.Helper()
 	w := newWorld(1)
 	n := w.AddNode(world.NodeConfig{ID: 1})
-	if err := n.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, n.Start())
 	<-n.Ready()
 	return w, n
 }
