@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/net/transport"
+	"github.com/moldau/moldau/sim/records"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -99,27 +99,16 @@ func (c *client) newProducer(transactionalID *string) (*producer, error) {
 	return &producer{transactionalID: transactionalID, id: resp.ProducerID, epoch: resp.ProducerEpoch, sequences: map[string]int32{}}, kerr.ErrorForCode(resp.ErrorCode)
 }
 
-func (p *producer) encode(records []record, sequence int32) []byte {
-	now := time.Now().UnixMilli()
-	b := kmsg.RecordBatch{
-		Magic: 2, PartitionLeaderEpoch: -1, LastOffsetDelta: int32(len(records) - 1), FirstTimestamp: now, MaxTimestamp: now,
-		ProducerID: p.id, ProducerEpoch: p.epoch, FirstSequence: sequence, NumRecords: int32(len(records)),
-	}
-	if p.transactionalID != nil {
-		b.Attributes = 0x10
-	}
-	for i, r := range records {
-		one := kmsg.Record{OffsetDelta: int32(i), Key: []byte(r.key)}
+func (p *producer) encode(list []record, sequence int32) ([]byte, error) {
+	b := records.Batch{LeaderEpoch: -1, ProducerID: p.id, ProducerEpoch: p.epoch, BaseSequence: sequence, Transactional: p.transactionalID != nil}
+	for _, r := range list {
+		one := records.Record{TimestampMs: time.Now().UnixMilli(), Key: []byte(r.key)}
 		if r.value != "" {
 			one.Value = []byte(r.value)
 		}
-		one.Length = int32(len(one.AppendTo(nil)) - 1)
-		b.Records = one.AppendTo(b.Records)
+		b.Records = append(b.Records, one)
 	}
-	const lengthEnd, checksumEnd = 12, 21
-	raw := b.AppendTo(nil)
-	b.Length, b.CRC = int32(len(raw)-lengthEnd), int32(crc32.Checksum(raw[checksumEnd:], crc32.MakeTable(crc32.Castagnoli)))
-	return b.AppendTo(nil)
+	return new(records.Writer).Write(&b)
 }
 
 // produce writes a batch, and sets the offsets of its records.
@@ -129,10 +118,14 @@ func (c *client) produce(p *producer, w written) error {
 		return err
 	}
 	name := fmt.Sprint(id, w.partition)
+	batch, err := p.encode(w.records, p.sequences[name])
+	if err != nil {
+		return err
+	}
 	req := kmsg.NewPtrProduceRequest()
 	req.TransactionID, req.Acks, req.TimeoutMillis = p.transactionalID, -1, 5000
 	req.Topics = []kmsg.ProduceRequestTopic{{
-		Topic: w.topic, TopicID: id, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: w.partition, Records: p.encode(w.records, p.sequences[name])}},
+		Topic: w.topic, TopicID: id, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: w.partition, Records: batch}},
 	}}
 	resp, err := req.RequestWith(c.ctx, leader)
 	if err != nil {

@@ -3,7 +3,6 @@ package simtest_test
 import (
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"net"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/sim/records"
 	"github.com/moldau/moldau/sim/simtest"
 )
 
@@ -91,14 +91,8 @@ func codeError(code int16) error {
 }
 
 func produceRequest(acks int16) *kmsg.ProduceRequest {
-	record := kmsg.Record{Value: []byte("v")}
-	record.Length = int32(len(record.AppendTo(nil)) - 1)
-	batch := (&kmsg.RecordBatch{
-		Magic: 2, FirstTimestamp: time.Now().UnixMilli(), MaxTimestamp: time.Now().UnixMilli(),
-		ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: 1, Records: record.AppendTo(nil),
-	}).AppendTo(nil)
-	binary.BigEndian.PutUint32(batch[8:], uint32(len(batch)-12))
-	binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
+	one := records.Record{TimestampMs: time.Now().UnixMilli(), Value: []byte("v")}
+	batch, _ := new(records.Writer).Write(&records.Batch{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, Records: []records.Record{one}}) // only compression fails
 	return &kmsg.ProduceRequest{Acks: acks, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
 		{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}},
 	}}

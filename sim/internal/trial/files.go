@@ -18,11 +18,9 @@ import (
 // This file reads Kafka's file formats without the broker's code.
 
 const (
-	fileBytesMax   = 64 << 20
-	maxTimestampAt = 35 // in a batch's header
-	countAt        = 57
-	offsetEntry    = 8
-	timeEntry      = 12
+	fileBytesMax = 64 << 20
+	offsetEntry  = 8
+	timeEntry    = 12
 )
 
 // Checkpoint returns the offsets in one of Kafka's checkpoints, by the name of the partition's
@@ -111,8 +109,8 @@ func scan(all []byte, base int64) (batches []stored, next int64, err error) {
 		if h.BaseOffset != next {
 			return nil, 0, fmt.Errorf("a batch starts at offset %d, not %d", h.BaseOffset, next)
 		}
-		if binary.BigEndian.Uint32(raw[countAt:]) > 0 {
-			timestamp = max(timestamp, int64(binary.BigEndian.Uint64(raw[maxTimestampAt:])))
+		if !h.Empty() {
+			timestamp = max(timestamp, h.MaxTimestamp())
 		}
 		batches = append(batches, stored{int64(len(all) - len(raw)), h.LastOffset(), timestamp})
 		raw, next = rest, h.LastOffset()+1
