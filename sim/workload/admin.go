@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/actor"
 )
@@ -48,7 +47,7 @@ func (a Admin) Run(env *Env) {
 		if client.Refresh(d.activeTopics()) {
 			d.works[env.Rand.IntN(len(d.works))]()
 		}
-		client.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		client.Pause(env.About(a.Every))
 	}
 }
 
@@ -124,15 +123,10 @@ func deleteRecords(f *actor.Fetcher, at *actor.Cursor, before int64) (low int64,
 	if l == nil {
 		return 0, false
 	}
-	req := kmsg.NewPtrDeleteRecordsRequest()
+	req := &kmsg.DeleteRecordsRequest{TimeoutMillis: int32(f.CallTimeout.Milliseconds()), Topics: []kmsg.DeleteRecordsRequestTopic{
+		{Topic: at.Topic.Spec.Name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: at.Number, Offset: before}}},
+	}}
 	f.SetVersion(req, actor.AnyVersion)
-	req.TimeoutMillis = int32(f.CallTimeout.Milliseconds())
-	t := kmsg.NewDeleteRecordsRequestTopic()
-	t.Topic = at.Topic.Spec.Name
-	p := kmsg.NewDeleteRecordsRequestTopicPartition()
-	p.Partition, p.Offset = at.Number, before
-	t.Partitions = append(t.Partitions, p)
-	req.Topics = append(req.Topics, t)
 	op := &history.Op{
 		Client: f.Env.Name, Node: l.Node, Kind: history.KindDeleteRecords, Topic: at.Topic.Text(), Partition: at.Number,
 		Delete: &history.Delete{Before: before, LowWatermark: history.Unknown},
@@ -165,12 +159,9 @@ func (d *admin) addPartition() {
 	if l == nil {
 		return
 	}
-	req := kmsg.NewPtrCreatePartitionsRequest()
+	t := kmsg.CreatePartitionsRequestTopic{Topic: topic.Spec.Name, Count: topic.Partitions() + 1}
+	req := &kmsg.CreatePartitionsRequest{TimeoutMillis: int32(d.Timeout.Milliseconds()), Topics: []kmsg.CreatePartitionsRequestTopic{t}}
 	d.fetcher.SetVersion(req, actor.AnyVersion)
-	req.TimeoutMillis = int32(d.Timeout.Milliseconds())
-	t := kmsg.NewCreatePartitionsRequestTopic()
-	t.Topic, t.Count = topic.Spec.Name, topic.Partitions()+1
-	req.Topics = append(req.Topics, t)
 	op := &history.Op{
 		Client: d.env.Name, Node: l.Node, Kind: history.KindAddPartitions, Topic: topic.Text(), Layout: &history.Layout{Partitions: t.Count},
 	}
@@ -221,10 +212,7 @@ func (d *admin) createNext() {
 	if !d.SameName {
 		spec.Name = fmt.Sprintf("%s-%d", spec.Name, d.churned)
 	}
-	topic, code := createTopic(d.fetcher.Client, spec)
-	if topic == nil && kafka.ErrorCode(code) == kafka.ErrTopicAlreadyExists {
-		topic = findTopic(d.fetcher.Client, spec)
-	}
+	topic, _ := createOrFind(d.fetcher.Client, spec)
 	if topic == nil || topic.Gone() {
 		return
 	}
@@ -252,9 +240,7 @@ func (d *admin) use() {
 	advance(d.fetcher, results)
 	if d.at.Position < 0 { // retention has passed the position
 		d.at.Position = 0
-		if offset, ok := d.fetcher.ListOffset(d.at, history.Earliest); ok {
-			d.fetcher.Seek(d.at, offset)
-		}
+		d.fetcher.SeekTo(d.at, history.Earliest)
 	}
 }
 
@@ -271,8 +257,5 @@ func (d *admin) append() {
 	if b := p.nextBatch(p.lane(d.living, d.at.Number)); b != nil {
 		p.request(known.Node, []*outBatch{b})
 	}
-	for len(p.flights) > 0 {
-		p.await(p.flights[0].deadline, nil)
-		p.reap()
-	}
+	p.drain()
 }

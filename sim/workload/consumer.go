@@ -45,7 +45,7 @@ func (a Consumer) Run(env *Env) {
 	for !env.Stopping() {
 		env.Rest(a.Rests)
 		c.step()
-		client.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		client.Pause(env.About(a.Every))
 	}
 }
 
@@ -124,21 +124,15 @@ func (c *consumer) move(at *actor.Cursor) {
 		}
 		return
 	}
-	if offset, ok := c.fetcher.ListOffset(at, target); ok {
-		c.fetcher.Seek(at, offset)
-	}
+	c.fetcher.SeekTo(at, target)
 }
 
 // read fetches once from every leader.
 func (c *consumer) read() {
 	ready := make([]*actor.Cursor, 0, len(c.cursors))
-	from := c.env.Rand.IntN(len(c.cursors)) // the first partition gets the most data
-	for i := range c.cursors {
-		at := c.cursors[(from+i)%len(c.cursors)]
+	for _, at := range c.fetcher.Rotated(c.cursors) { // the first partition gets the most data
 		if at.Position < 0 {
-			if offset, ok := c.fetcher.ListOffset(at, history.Earliest); ok {
-				c.fetcher.Seek(at, offset)
-			}
+			c.fetcher.SeekTo(at, history.Earliest)
 		}
 		if at.Position >= 0 {
 			ready = append(ready, at)
@@ -188,12 +182,5 @@ func (c *consumer) limits() actor.FetchLimits {
 
 // session returns the fetch session for a node.
 func (c *consumer) session(node int32) *actor.Session {
-	for _, s := range c.sessions {
-		if s.Node == node {
-			return s
-		}
-	}
-	s := &actor.Session{Env: c.env, Node: node}
-	c.sessions = append(c.sessions, s)
-	return s
+	return *actor.FindOrAdd(&c.sessions, &actor.Session{Env: c.env, Node: node}, func(s *actor.Session) bool { return s.Node == node })
 }

@@ -47,19 +47,15 @@ func (m *member) join() {
 	req.Group, req.MemberID, req.InstanceID = m.Group, m.id, m.instance()
 	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = int32(m.Session.Milliseconds()), int32(m.Rebalance.Milliseconds())
 	req.ProtocolType = actor.ProtocolType
-	one := kmsg.NewJoinGroupRequestProtocol()
-	one.Name, one.Metadata = actor.ProtocolName, actor.Subscription(m.Topics)
-	req.Protocols = append(req.Protocols, one)
+	req.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: actor.ProtocolName, Metadata: actor.Subscription(m.Topics)}}
 
 	// JoinGroup is not recorded in the history. A generation exists only once its assignment is
 	// written, and after an earlier crash its number may be reused.
-	call := l.RoundTripUntil(req, m.Rebalance+m.Timeout, m.env.Stop)
+	call := m.fetcher.RecordUntil(l, req, m.Rebalance+m.Timeout, m.env.Stop)
 	if call.Err != nil {
-		m.fetcher.Failed(call.Err)
 		m.coordinator = actor.AnyNode
 		return
 	}
-	m.fetcher.Succeeded()
 	resp := call.Resp.(*kmsg.JoinGroupResponse)
 	if resp.ErrorCode == 0 || kafka.ErrorCode(resp.ErrorCode) == kafka.ErrMemberIDRequired {
 		m.id = resp.MemberID
@@ -107,7 +103,7 @@ func (m *member) sync(joined *kmsg.JoinGroupResponse) {
 	}
 	op := m.op(history.KindAssign, l.Node)
 	asked := m.sendTime()
-	call := m.fetcher.RecordUntil(l, req, op, m.Rebalance+m.Timeout, m.env.Stop)
+	call := m.fetcher.RecordUntil(l, req, m.Rebalance+m.Timeout, m.env.Stop, op)
 	if call.Err != nil {
 		m.coordinator = actor.AnyNode
 		return
@@ -140,16 +136,11 @@ func (m *member) heartbeat() {
 	m.fetcher.SetVersion(req, m.leastStatic(actor.StaticMember))
 	req.Group, req.Generation, req.MemberID, req.InstanceID = m.Group, m.generation, m.id, m.instance()
 	op := &history.Op{Client: m.env.Name, Node: l.Node, Kind: history.KindMetadata}
-	m.env.Recorder.Begin(op)
 	asked := m.sendTime()
-	call := l.RoundTrip(req, m.Timeout)
+	call := m.submit(l, req, op)
 	if call.Err != nil {
-		m.env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
-		m.fetcher.Failed(call.Err)
-		m.coordinator = actor.AnyNode
 		return
 	}
-	m.fetcher.Succeeded()
 	code := call.Resp.(*kmsg.HeartbeatResponse).ErrorCode
 	// After a longer silence, the member may have expired despite this success, because a loading
 	// coordinator accepts all heartbeats.
@@ -184,9 +175,7 @@ func (m *member) leave() {
 	req := kmsg.NewPtrLeaveGroupRequest()
 	m.fetcher.SetVersion(req, m.leastStatic(actor.StaticMember))
 	req.Group, req.MemberID = m.Group, m.id
-	one := kmsg.NewLeaveGroupRequestMember()
-	one.MemberID, one.InstanceID = m.id, m.instance()
-	req.Members = append(req.Members, one)
+	req.Members = []kmsg.LeaveGroupRequestMember{{MemberID: m.id, InstanceID: m.instance()}}
 	op := m.op(history.KindLeaveGroup, l.Node)
 	call := m.fetcher.Record(l, req, op)
 	if call.Err == nil {

@@ -18,15 +18,7 @@ func (d *admin) describeSome() {
 		return
 	}
 	from := d.env.Rand.IntN(len(known))
-	describeTopics(d.fetcher.Client, anyBroker(d.fetcher.Client), known[from:min(len(known), from+describeTopicsMax)], false)
-}
-
-// anyBroker draws a known broker. It returns AnyNode if there is none.
-func anyBroker(c *actor.Client) int32 {
-	if len(c.Brokers) == 0 {
-		return actor.AnyNode
-	}
-	return c.Brokers[c.Env.Rand.IntN(len(c.Brokers))].Node
+	describeTopics(d.fetcher.Client, d.fetcher.AnyBroker(), known[from:min(len(known), from+describeTopicsMax)], false)
 }
 
 // describeTopics queries a node for the existence and partition counts of topics, with one
@@ -41,23 +33,15 @@ func describeTopics(c *actor.Client, node int32, topics []*Topic, final bool) {
 	travel := c.Env.Recorder.NewRequest()
 	ops := make([]*history.Op, len(topics))
 	for i, t := range topics {
-		one := kmsg.NewMetadataRequestTopic()
-		one.TopicID = t.ID
-		req.Topics = append(req.Topics, one)
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{TopicID: t.ID})
 		ops[i] = &history.Op{
 			Request: travel, Client: c.Env.Name, Node: l.Node, Kind: history.KindDescribeTopic, Topic: t.Text(), Layout: &history.Layout{Final: final},
 		}
-		c.Env.Recorder.Begin(ops[i])
 	}
-	call := l.RoundTrip(req, c.CallTimeout)
+	call := c.Record(l, req, ops...)
 	if call.Err != nil {
-		for _, op := range ops {
-			c.Env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
-		}
-		c.Failed(call.Err)
 		return
 	}
-	c.Succeeded()
 	resp := call.Resp.(*kmsg.MetadataResponse)
 	for i, t := range topics {
 		described(c, resp, t, ops[i], call)

@@ -20,19 +20,16 @@ func (d *admin) evict() {
 		return
 	}
 	members = members[:1+d.env.Rand.IntN(len(members))]
-	req := kmsg.NewPtrLeaveGroupRequest()
+	req := &kmsg.LeaveGroupRequest{Group: m.Group}
 	d.fetcher.SetVersion(req, actor.LeaveMembers)
-	req.Group = m.Group
 	travel := d.env.Recorder.NewRequest()
 	ops := make([]*history.Op, len(members))
 	for i, gone := range members {
-		one := kmsg.NewLeaveGroupRequestMember()
-		one.MemberID, one.InstanceID = gone.MemberID, gone.InstanceID
-		req.Members = append(req.Members, one)
+		req.Members = append(req.Members, kmsg.LeaveGroupRequestMember{MemberID: gone.MemberID, InstanceID: gone.InstanceID})
 		ops[i] = m.op(history.KindLeaveGroup, l.Node)
 		ops[i].Request, ops[i].Group.Member = travel, gone.MemberID
 	}
-	call := m.submit(l, req, ops)
+	call := m.submit(l, req, ops...)
 	if call.Err != nil {
 		return
 	}
@@ -55,15 +52,10 @@ func (m *member) describe() []kmsg.DescribeGroupsResponseGroupMember {
 	if l == nil {
 		return nil
 	}
-	req := kmsg.NewPtrDescribeGroupsRequest()
+	req := &kmsg.DescribeGroupsRequest{Groups: []string{m.Group}}
 	m.fetcher.SetVersion(req, actor.AnyVersion)
-	req.Groups = []string{m.Group}
-	call := m.submit(l, req, nil)
-	if call.Err != nil {
-		return nil
-	}
-	resp := call.Resp.(*kmsg.DescribeGroupsResponse)
-	if len(resp.Groups) != 1 || resp.Groups[0].ErrorCode != 0 {
+	resp, ok := m.submit(l, req).Resp.(*kmsg.DescribeGroupsResponse)
+	if !ok || len(resp.Groups) != 1 || resp.Groups[0].ErrorCode != 0 {
 		return nil
 	}
 	return resp.Groups[0].Members

@@ -24,7 +24,7 @@ func (a IDTaker) Run(env *Env) {
 		if taken, first, ok := takeProducerID(c, id, epoch); ok {
 			id, epoch = taken, first
 		}
-		c.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		c.Pause(env.About(a.Every))
 	}
 }
 
@@ -43,14 +43,10 @@ func takeProducerID(c *actor.Client, hadID int64, hadEpoch int16) (id int64, epo
 		req.ProducerID, req.ProducerEpoch = hadID, hadEpoch
 	}
 	op := &history.Op{Client: c.Env.Name, Node: l.Node, Kind: history.KindInitProducerID}
-	c.Env.Recorder.Begin(op)
-	call := l.RoundTrip(req, c.CallTimeout)
+	call := c.Record(l, req, op)
 	if call.Err != nil {
-		c.Env.Recorder.End(op, call.Unknown(), 0, call.At)
-		c.Failed(call.Err)
 		return 0, 0, false
 	}
-	c.Succeeded()
 	resp := call.Resp.(*kmsg.InitProducerIDResponse)
 	if resp.ErrorCode == 0 {
 		op.Producer = &history.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}

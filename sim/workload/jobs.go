@@ -28,7 +28,7 @@ func (a Jobs) Run(env *Env) {
 	defer c.Close()
 	x := newTransactor(a.Transactions, env, c)
 	for !env.Stopping() {
-		c.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		c.Pause(env.About(a.Every))
 		if !c.Refresh(a.Outputs) || !x.ready() {
 			continue
 		}
@@ -52,7 +52,7 @@ func (a Jobs) transact(x *transactor) {
 	}
 	switch f := x.write(a.Outputs); {
 	case f == stepOK:
-		x.end(x.env.IsCalm() || draw.IntN(actor.PerMille) >= x.Aborts)
+		x.end(!x.env.Chance(x.Aborts))
 	case f == stepAbort && x.race.tainted:
 		x.end(false)
 	default:

@@ -110,7 +110,7 @@ func (l *latecomer) through() bool {
 		}
 		lane := l.p.lane(l.Topic, 0)
 		if !sent || len(lane.unacked) > 0 {
-			sent = l.once() || sent
+			sent = l.p.once(l.Topic) != nil || sent
 		}
 		return sent && len(lane.unacked) == 0
 	})
@@ -125,9 +125,6 @@ func (l *latecomer) push() {
 	}
 }
 
-// once sends one batch and waits for the result. It reports whether the batch was sent.
-func (l *latecomer) once() bool { return l.p.once(l.Topic) != nil }
-
 // once sends one batch to partition 0 and waits for the result. It returns nil if no batch was
 // sent.
 func (p *producer) once(topic *Topic) *outBatch {
@@ -140,10 +137,7 @@ func (p *producer) once(topic *Topic) *outBatch {
 		return nil
 	}
 	p.request(to.Node, []*outBatch{b})
-	for len(p.flights) > 0 {
-		p.await(p.flights[0].deadline, nil)
-		p.reap()
-	}
+	p.drain()
 	return b
 }
 
@@ -164,14 +158,7 @@ func (l *latecomer) lose() (took bool) {
 		}
 		f := l.p.flights[0]
 		l.p.flights = nil
-		timer := l.p.env.Clock.NewTimer(l.Timeout)
-		defer timer.Stop()
-		select {
-		case <-f.call.Done:
-		case <-timer.C():
-			f.link.Close(actor.ErrTimeout)
-			<-f.call.Done
-		}
+		f.link.Await(f.call, l.Timeout, nil)
 		l.p.env.Recorder.End(f.ops[0], history.OutcomeMaybe, 0, f.call.At)
 		l.p.retry(b)
 		return f.call.Err == nil

@@ -46,10 +46,10 @@ type Member struct {
 }
 
 // Run implements Actor.
-func (a Member) Run(env *Env) { newMember(a, env).run() }
+func (a Member) Run(env *Env) { newMember(a, actor.NewClient(env, a.Timeout)).run() }
 
-func newMember(a Member, env *Env) *member {
-	return &member{Member: a, env: env, fetcher: actor.NewFetcher(actor.NewClient(env, a.Timeout)), coordinator: actor.AnyNode, generation: history.Unknown}
+func newMember(a Member, c *actor.Client) *member {
+	return &member{Member: a, env: c.Env, fetcher: actor.NewFetcher(c), coordinator: actor.AnyNode, generation: history.Unknown}
 }
 
 // run runs the member until it is stopped.
@@ -63,7 +63,7 @@ func (m *member) run() {
 		} else {
 			m.step()
 		}
-		m.fetcher.Pause(m.Every/2 + time.Duration(env.Rand.Int64N(int64(m.Every)+1)))
+		m.fetcher.Pause(env.About(m.Every))
 	}
 }
 
@@ -189,9 +189,7 @@ func (m *member) find() {
 	}
 	for _, at := range m.cursors {
 		if at.Asked && at.Position < 0 {
-			if offset, ok := m.fetcher.ListOffset(at, history.Earliest); ok {
-				m.fetcher.Seek(at, offset)
-			}
+			m.fetcher.SeekTo(at, history.Earliest)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (a Neighbour) Run(env *Env) {
 				n.read(at)
 			}
 		}
-		n.fetcher.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		n.fetcher.Pause(env.About(a.Every))
 	}
 }
 
@@ -52,9 +52,7 @@ func (n *neighbour) read(at *actor.Cursor) {
 		return
 	}
 	if at.Position < 0 {
-		if offset, ok := n.fetcher.ListOffset(at, history.Earliest); ok {
-			n.fetcher.Seek(at, offset)
-		}
+		n.fetcher.SeekTo(at, history.Earliest)
 		return
 	}
 	key := actor.Part{Topic: at.Topic.ID, Number: at.Number}

@@ -30,23 +30,14 @@ func (m *member) queryOffsets(about []*offsetQuery) {
 		return
 	}
 	req := m.offsetFetchRequest(about, l.Node)
+	var ops []*history.Op
 	for _, q := range about {
-		for _, op := range q.ops {
-			m.env.Recorder.Begin(op)
-		}
+		ops = append(ops, q.ops...)
 	}
-	call := l.RoundTrip(req, m.Timeout)
+	call := m.submit(l, req, ops...)
 	if call.Err != nil {
-		for _, q := range about {
-			for _, op := range q.ops {
-				m.env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
-			}
-		}
-		m.fetcher.Failed(call.Err)
-		m.coordinator = actor.AnyNode
 		return
 	}
-	m.fetcher.Succeeded()
 	groups := groupsIn(call.Resp.(*kmsg.OffsetFetchResponse), m.Group)
 	for _, q := range about {
 		i := slices.IndexFunc(groups, func(g kmsg.OffsetFetchResponseGroup) bool { return g.Group == q.of.Group })
@@ -86,22 +77,15 @@ func (m *member) offsetFetchRequest(about []*offsetQuery, node int32) *kmsg.Offs
 			if q.all {
 				continue
 			}
-			i := slices.IndexFunc(group.Topics, func(t kmsg.OffsetFetchRequestGroupTopic) bool { return t.TopicID == at.Topic.ID })
-			if i < 0 {
-				t := kmsg.NewOffsetFetchRequestGroupTopic()
-				t.Topic, t.TopicID = at.Topic.Spec.Name, at.Topic.ID
-				i = len(group.Topics)
-				group.Topics = append(group.Topics, t)
-			}
-			group.Topics[i].Partitions = append(group.Topics[i].Partitions, at.Number)
+			t := actor.FindOrAdd(&group.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: at.Topic.Spec.Name, TopicID: at.Topic.ID},
+				func(t kmsg.OffsetFetchRequestGroupTopic) bool { return t.TopicID == at.Topic.ID })
+			t.Partitions = append(t.Partitions, at.Number)
 		}
 		req.Groups = append(req.Groups, group)
 	}
 	req.Group = req.Groups[0].Group // older versions support only one group
 	for _, t := range req.Groups[0].Topics {
-		one := kmsg.NewOffsetFetchRequestTopic()
-		one.Topic, one.Partitions = t.Topic, t.Partitions
-		req.Topics = append(req.Topics, one)
+		req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
 	return req
 }
@@ -112,15 +96,11 @@ func groupsIn(resp *kmsg.OffsetFetchResponse, asked string) []kmsg.OffsetFetchRe
 	if resp.Version >= actor.OffsetFetchGroups {
 		return resp.Groups
 	}
-	group := kmsg.NewOffsetFetchResponseGroup()
-	group.Group, group.ErrorCode = asked, resp.ErrorCode
+	group := kmsg.OffsetFetchResponseGroup{Group: asked, ErrorCode: resp.ErrorCode}
 	for i := range resp.Topics {
-		t := kmsg.NewOffsetFetchResponseGroupTopic()
-		t.Topic = resp.Topics[i].Topic
+		t := kmsg.OffsetFetchResponseGroupTopic{Topic: resp.Topics[i].Topic}
 		for _, p := range resp.Topics[i].Partitions {
-			one := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-			one.Partition, one.Offset, one.LeaderEpoch, one.Metadata, one.ErrorCode = p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode
-			t.Partitions = append(t.Partitions, one)
+			t.Partitions = append(t.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
 		}
 		group.Topics = append(group.Topics, t)
 	}

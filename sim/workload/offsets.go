@@ -2,7 +2,6 @@ package workload
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -45,20 +44,15 @@ func (m *member) commit() {
 		}
 		value := m.env.Recorder.NewValue()
 		metadata := "m" + strconv.FormatUint(value, 10)
-		i := slices.IndexFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return t.TopicID == at.Topic.ID })
-		if i < 0 {
-			t := kmsg.NewOffsetCommitRequestTopic()
-			t.Topic, t.TopicID = at.Topic.Spec.Name, at.Topic.ID
-			i = len(req.Topics)
-			req.Topics = append(req.Topics, t)
-		}
+		t := actor.FindOrAdd(&req.Topics, kmsg.OffsetCommitRequestTopic{Topic: at.Topic.Spec.Name, TopicID: at.Topic.ID},
+			func(t kmsg.OffsetCommitRequestTopic) bool { return t.TopicID == at.Topic.ID })
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		p.Partition, p.Offset, p.Metadata = at.Number, at.Position, &metadata
 		if req.Version >= actor.CommitEpoch && value%2 == 0 {
 			p.LeaderEpoch = int32(value % epochRange)
 			metadata += epochMark + strconv.Itoa(int(p.LeaderEpoch))
 		}
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
+		t.Partitions = append(t.Partitions, p)
 		op := m.offsetOp(history.KindCommitOffset, at, l.Node, travel)
 		op.Offset.Value, op.Offset.Metadata = at.Position, metadata
 		ops = append(ops, op)
@@ -66,7 +60,7 @@ func (m *member) commit() {
 	if len(ops) == 0 {
 		return
 	}
-	if call := m.submit(l, req, ops); call.Err == nil {
+	if call := m.submit(l, req, ops...); call.Err == nil {
 		m.committed(call, ops)
 	}
 }

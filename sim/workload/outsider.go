@@ -44,15 +44,13 @@ func (a Outsider) Run(env *Env) {
 		if client.Refresh(a.Topics) {
 			o.step()
 		}
-		client.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		client.Pause(env.About(a.Every))
 	}
 }
 
 // outside returns a member value for sending requests to a group's coordinator as a non-member.
 func outside(c *actor.Client, group string, topics []*Topic) *member {
-	return &member{
-		Member: Member{Group: group, Topics: topics, Timeout: c.CallTimeout}, env: c.Env, fetcher: actor.NewFetcher(c), coordinator: actor.AnyNode, generation: history.Unknown,
-	}
+	return newMember(Member{Group: group, Topics: topics, Timeout: c.CallTimeout}, c)
 }
 
 // outsider is the state of a running Outsider.
@@ -137,21 +135,17 @@ func (m *member) deleteOffsets(cursors []*actor.Cursor) {
 	if l == nil {
 		return
 	}
-	req := kmsg.NewPtrOffsetDeleteRequest()
+	req := &kmsg.OffsetDeleteRequest{Group: m.Group}
 	m.fetcher.SetVersion(req, actor.AnyVersion)
-	req.Group = m.Group
 	travel := m.env.Recorder.NewRequest()
 	ops := make([]*history.Op, len(cursors))
 	for i, at := range cursors {
-		j := slices.IndexFunc(req.Topics, func(t kmsg.OffsetDeleteRequestTopic) bool { return t.Topic == at.Topic.Spec.Name })
-		if j < 0 {
-			j = len(req.Topics)
-			req.Topics = append(req.Topics, kmsg.OffsetDeleteRequestTopic{Topic: at.Topic.Spec.Name})
-		}
-		req.Topics[j].Partitions = append(req.Topics[j].Partitions, kmsg.OffsetDeleteRequestTopicPartition{Partition: at.Number})
+		t := actor.FindOrAdd(&req.Topics, kmsg.OffsetDeleteRequestTopic{Topic: at.Topic.Spec.Name},
+			func(t kmsg.OffsetDeleteRequestTopic) bool { return t.Topic == at.Topic.Spec.Name })
+		t.Partitions = append(t.Partitions, kmsg.OffsetDeleteRequestTopicPartition{Partition: at.Number})
 		ops[i] = m.offsetOp(history.KindCommitOffset, at, l.Node, travel)
 	}
-	call := m.submit(l, req, ops)
+	call := m.submit(l, req, ops...)
 	if call.Err != nil {
 		return
 	}
@@ -181,9 +175,8 @@ func (m *member) deleteGroups(groups []string) {
 	if l == nil {
 		return
 	}
-	req := kmsg.NewPtrDeleteGroupsRequest()
+	req := &kmsg.DeleteGroupsRequest{Groups: groups}
 	m.fetcher.SetVersion(req, actor.AnyVersion)
-	req.Groups = groups
 	travel := m.env.Recorder.NewRequest()
 	ops := make([]*history.Op, len(groups))
 	for i, group := range groups {
@@ -191,7 +184,7 @@ func (m *member) deleteGroups(groups []string) {
 			Request: travel, Client: m.env.Name, Node: l.Node, Kind: history.KindDeleteGroup, Group: &history.Group{Group: group, Generation: history.Unknown},
 		}
 	}
-	call := m.submit(l, req, ops)
+	call := m.submit(l, req, ops...)
 	if call.Err != nil {
 		return
 	}
@@ -209,22 +202,12 @@ func (m *member) deleteGroups(groups []string) {
 	}
 }
 
-// submit starts the operations and sends their request to the coordinator. It ends them if there is
-// no response.
-func (m *member) submit(l *actor.Link, req kmsg.Request, ops []*history.Op) *actor.Call {
-	for _, op := range ops {
-		m.env.Recorder.Begin(op)
+// submit is like Client.Record, but forgets the coordinator if there is no response.
+func (m *member) submit(l *actor.Link, req kmsg.Request, ops ...*history.Op) *actor.Call {
+	call := m.fetcher.Record(l, req, ops...)
+	if call.Err != nil {
+		m.coordinator = actor.AnyNode
 	}
-	call := l.RoundTrip(req, m.Timeout)
-	if call.Err == nil {
-		m.fetcher.Succeeded()
-		return call
-	}
-	for _, op := range ops {
-		m.env.Recorder.End(op, call.Unknown(), 0, call.At)
-	}
-	m.fetcher.Failed(call.Err)
-	m.coordinator = actor.AnyNode
 	return call
 }
 

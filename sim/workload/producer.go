@@ -57,10 +57,7 @@ func (a Producer) Run(env *Env) {
 	for !env.Stopping() {
 		p.step()
 	}
-	for len(p.flights) > 0 {
-		p.await(p.flights[0].deadline, nil)
-		p.reap()
-	}
+	p.drain()
 }
 
 // producer is the state of a running Producer.
@@ -137,7 +134,7 @@ func (p *producer) step() {
 		p.env.Rest(p.Rests)
 		now = p.env.Clock.Mono()
 	}
-	p.next = now.Add(p.spread())
+	p.next = now.Add(p.env.About(p.Every))
 	if !p.client.Refresh(p.Topics) {
 		return
 	}
@@ -160,11 +157,6 @@ func (p *producer) idle() bool {
 	return len(p.flights) == 0 && !slices.ContainsFunc(p.lanes, func(l *lane) bool { return len(l.unacked) > 0 })
 }
 
-// spread draws the time to the next request.
-func (p *producer) spread() time.Duration {
-	return p.Every/2 + time.Duration(p.env.Rand.Int64N(int64(p.Every)+1))
-}
-
 // await waits until the oldest request completes, the given time is reached, or stop is closed.
 func (p *producer) await(until clock.Mono, stop <-chan struct{}) {
 	p.timer.Reset(until.Sub(p.env.Clock.Mono()))
@@ -176,6 +168,14 @@ func (p *producer) await(until clock.Mono, stop <-chan struct{}) {
 	case <-done:
 	case <-p.timer.C():
 	case <-stop:
+	}
+}
+
+// drain waits until no request is in flight.
+func (p *producer) drain() {
+	for len(p.flights) > 0 {
+		p.await(p.flights[0].deadline, nil)
+		p.reap()
 	}
 }
 
@@ -253,14 +253,8 @@ func (p *producer) inFlight(l *actor.Link) (n int) {
 }
 
 func (p *producer) lane(topic *Topic, number int32) *lane {
-	for _, l := range p.lanes {
-		if l.topic == topic && l.number == number {
-			return l
-		}
-	}
-	l := &lane{topic: topic, number: number, sequence: p.first}
-	p.lanes = append(p.lanes, l)
-	return l
+	fresh := &lane{topic: topic, number: number, sequence: p.first}
+	return *actor.FindOrAdd(&p.lanes, fresh, func(l *lane) bool { return l.topic == topic && l.number == number })
 }
 
 // nextBatch returns the lane's oldest batch that needs a retry, or else a new batch. It returns nil
@@ -363,18 +357,16 @@ func (p *producer) build(batches []*outBatch) *kmsg.ProduceRequest {
 	req.Acks = p.Acks
 	req.TimeoutMillis = int32(max(p.Timeout/2, produceTimeoutMin).Milliseconds())
 	for _, b := range batches {
-		at := slices.IndexFunc(req.Topics, func(t kmsg.ProduceRequestTopic) bool { return t.TopicID == b.lane.topic.ID })
-		if at < 0 {
-			t := kmsg.NewProduceRequestTopic()
-			t.Topic, t.TopicID = b.lane.topic.Spec.Name, b.lane.topic.ID
-			at = len(req.Topics)
-			req.Topics = append(req.Topics, t)
-		}
-		one := kmsg.NewProduceRequestTopicPartition()
-		one.Partition, one.Records = b.lane.number, b.raw
-		req.Topics[at].Partitions = append(req.Topics[at].Partitions, one)
+		addBatch(req, b.lane.topic, b.lane.number, b.raw)
 	}
 	return req
+}
+
+// addBatch adds the batch for a partition to a request.
+func addBatch(req *kmsg.ProduceRequest, topic *Topic, number int32, raw []byte) {
+	t := actor.FindOrAdd(&req.Topics, kmsg.ProduceRequestTopic{Topic: topic.Spec.Name, TopicID: topic.ID},
+		func(t kmsg.ProduceRequestTopic) bool { return t.TopicID == topic.ID })
+	t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: number, Records: raw})
 }
 
 // complete processes the result of a request.

@@ -57,7 +57,7 @@ type echo struct {
 
 // draws reports whether an event with the given rate occurs.
 func (x *transactor) draws(rate int) bool {
-	return rate > 0 && !x.env.IsCalm() && x.env.Rand.IntN(actor.PerMille) < rate
+	return rate > 0 && x.env.Chance(rate)
 }
 
 // outwaits waits for the calls for a log-uniform time, and reports whether all have completed.

@@ -53,7 +53,7 @@ func (a Setting) Run(env *Env) {
 		} else {
 			describeSetting(client, actor.AnyNode, a.Topic, alterable[0].name, false)
 		}
-		client.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		client.Pause(env.About(a.Every))
 	}
 }
 
@@ -114,22 +114,15 @@ func alterSetting(c *actor.Client, topic *Topic, name string, value *string) {
 	if l == nil {
 		return
 	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	c.SetVersion(req, actor.AnyVersion)
-	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic.Spec.Name
-	one := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-	one.Name, one.Value, one.Op = name, value, kmsg.IncrementalAlterConfigOpSet
+	one := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: value, Op: kmsg.IncrementalAlterConfigOpSet}
 	if value == nil {
 		one.Op = kmsg.IncrementalAlterConfigOpDelete
 	}
-	resource.Configs = append(resource.Configs, one)
-	req.Resources = append(req.Resources, resource)
-	op := actor.SettingOp(c, l, topic, name, history.KindAlterConfig)
-	op.Config.Unset = value == nil
-	if value != nil {
-		op.Config.Value = *value
-	}
+	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic.Spec.Name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{one}},
+	}}
+	c.SetVersion(req, actor.AnyVersion)
+	op := actor.AlterOp(c, l, topic, name, value)
 	call := c.Record(l, req, op)
 	if call.Err != nil {
 		return
@@ -149,40 +142,23 @@ func replaceSettings(c *actor.Client, topic *Topic, values map[string]*string) {
 	if l == nil {
 		return
 	}
-	req := kmsg.NewPtrAlterConfigsRequest()
-	c.SetVersion(req, actor.AnyVersion)
-	resource := kmsg.NewAlterConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic.Spec.Name
-	names := slices.Sorted(maps.Keys(values))
-	for _, name := range names {
-		if values[name] != nil {
-			one := kmsg.NewAlterConfigsRequestResourceConfig()
-			one.Name, one.Value = name, values[name]
-			resource.Configs = append(resource.Configs, one)
-		}
-	}
-	req.Resources = append(req.Resources, resource)
+	resource := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic.Spec.Name}
 	travel := c.Env.Recorder.NewRequest()
-	ops := make([]*history.Op, len(names))
-	for i, name := range names {
-		ops[i] = actor.SettingOp(c, l, topic, name, history.KindAlterConfig)
-		ops[i].Request = travel
-		if value := values[name]; value != nil {
-			ops[i].Config.Value = *value
-		} else {
-			ops[i].Config.Unset = true
+	var ops []*history.Op
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if values[name] != nil {
+			resource.Configs = append(resource.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: name, Value: values[name]})
 		}
-		c.Env.Recorder.Begin(ops[i])
+		op := actor.AlterOp(c, l, topic, name, values[name])
+		op.Request = travel
+		ops = append(ops, op)
 	}
-	call := l.RoundTrip(req, c.CallTimeout)
+	req := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{resource}}
+	c.SetVersion(req, actor.AnyVersion)
+	call := c.Record(l, req, ops...)
 	if call.Err != nil {
-		for _, op := range ops {
-			c.Env.Recorder.End(op, call.Unknown(), 0, call.At)
-		}
-		c.Failed(call.Err)
 		return
 	}
-	c.Succeeded()
 	resp := call.Resp.(*kmsg.AlterConfigsResponse)
 	for _, op := range ops {
 		if len(resp.Resources) != 1 || resp.Resources[0].ResourceName != topic.Spec.Name {
@@ -200,11 +176,10 @@ func describeSetting(c *actor.Client, node int32, topic *Topic, name string, fin
 	if l == nil {
 		return
 	}
-	req := kmsg.NewPtrDescribeConfigsRequest()
+	req := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic.Spec.Name, ConfigNames: []string{name}},
+	}}
 	c.SetVersion(req, actor.AnyVersion)
-	resource := kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName, resource.ConfigNames = kmsg.ConfigResourceTypeTopic, topic.Spec.Name, []string{name}
-	req.Resources = append(req.Resources, resource)
 	op := actor.SettingOp(c, l, topic, name, history.KindDescribeConfig)
 	op.Config.Final = final
 	call := c.Record(l, req, op)

@@ -72,7 +72,7 @@ func (m *sharer) prepare(s *shareSession, wanted []actor.Part) *shareExchange {
 	if m.Exact {
 		x.req.ShareAcquireMode = 1
 	}
-	if x.req.IsRenewAck = len(s.held) > 0 && m.chance(100); x.req.IsRenewAck {
+	if x.req.IsRenewAck = len(s.held) > 0 && m.Env.Chance(100); x.req.IsRenewAck {
 		x.req.MaxWaitMillis, x.req.MinBytes, x.req.MaxBytes, x.req.MaxRecords = 0, 0, 0, 0
 	}
 	x.parts = slices.Clone(wanted)
@@ -116,7 +116,7 @@ func (s *shareSession) withGaps(p actor.Part, records []history.ShareRecord) []h
 // decide returns the acknowledgements for the held records of a partition.
 func (m *sharer) decide(s *shareSession, p actor.Part, renews, reads bool) (acks []history.ShareRecord) {
 	held := s.held[p]
-	if reads && !renews && m.chance(300) {
+	if reads && !renews && m.Env.Chance(300) {
 		return nil // the member is still working
 	}
 	delete(s.held, p)
@@ -124,11 +124,11 @@ func (m *sharer) decide(s *shareSession, p actor.Part, renews, reads bool) (acks
 		switch r.Ack = history.ShareAccept; {
 		case renews && reads:
 			r.Ack, s.held[p] = history.ShareRenew, held
-		case m.chance(30):
+		case m.Env.Chance(30):
 			continue // the lock expires
-		case m.chance(150):
+		case m.Env.Chance(150):
 			r.Ack = history.ShareRelease
-		case m.chance(50):
+		case m.Env.Chance(50):
 			r.Ack = history.ShareReject
 		}
 		acks = append(acks, r)

@@ -45,7 +45,7 @@ type sharer struct {
 	beatAt      clock.Mono
 	assigned    []actor.Part
 	sessions    map[int32]*shareSession // by node
-	reader      *actor.BatchReader
+	reader      actor.BatchReader
 }
 
 // shareSession is a session with one broker, which ends with its connection.
@@ -62,7 +62,7 @@ func (s Sharer) Run(env *Env) {
 	for life, configured := 1, false; !env.Stopping(); life++ {
 		m := &sharer{
 			Sharer: s, Client: actor.NewClient(env, s.Timeout), id: fmt.Sprintf("%s-%d", env.Name, life),
-			coordinator: actor.AnyNode, sessions: map[int32]*shareSession{}, reader: actor.NewBatchReader(),
+			coordinator: actor.AnyNode, sessions: map[int32]*shareSession{},
 		}
 		for !configured && !env.Stopping() {
 			configured = m.configure()
@@ -92,21 +92,17 @@ func (m *sharer) configure() bool {
 	return false
 }
 
-func (m *sharer) chance(perThousand int) bool {
-	return !m.Env.IsCalm() && m.Env.Rand.IntN(1000) < perThousand
-}
-
 // live consumes until the incarnation ends.
 func (m *sharer) live() {
 	for !m.Env.Stopping() {
 		switch {
-		case m.chance(m.Deaths):
+		case m.Env.Chance(m.Deaths):
 			m.Env.Trace(m.id + " vanishes")
 			return
-		case m.chance(m.Leaves):
+		case m.Env.Chance(m.Leaves):
 			m.leave()
 			return
-		case m.chance(m.Naps):
+		case m.Env.Chance(m.Naps):
 			m.Env.SleepIdle(shareNap)
 		}
 		m.Refresh(m.Topics)

@@ -120,7 +120,7 @@ func (t *streamThread) quit(l *actor.Link, notice bool) {
 		if req.MemberEpoch = -1; t.InstanceID != "" {
 			req.MemberEpoch = -2
 		}
-		t.failed(l.RoundTrip(req, t.Timeout))
+		t.failed(t.client.Record(l, req))
 	}
 	t.env.SleepIdle(t.Session / 2)
 }
@@ -147,25 +147,19 @@ func (t *streamThread) adopt() {
 	t.startPeriod()
 }
 
+// failed reports whether a call got no response, and then forgets the coordinator.
 func (t *streamThread) failed(call *actor.Call) bool {
-	if call.Err == nil {
-		t.client.Succeeded()
-		return false
+	if call.Err != nil {
+		t.coordinator, t.reported = actor.AnyNode, false
 	}
-	t.client.Failed(call.Err)
-	t.coordinator, t.reported = actor.AnyNode, false
-	return true
+	return call.Err != nil
 }
 
 // heartbeat sends one heartbeat and reports whether it succeeded.
 func (t *streamThread) heartbeat(l *actor.Link) bool {
 	req := t.fullRequest()
 	op := &history.Op{Client: t.env.Name, Node: l.Node, Kind: history.KindMetadata}
-	t.env.Recorder.Begin(op)
-	call := l.RoundTrip(req, t.Timeout)
-	if call.Err != nil {
-		t.env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
-	}
+	call := t.client.Record(l, req, op)
 	if t.failed(call) {
 		return false
 	}
@@ -234,7 +228,7 @@ func (t *streamThread) commit(l *actor.Link, epoch int32, tasks []history.Task) 
 	}
 	op := t.tasksOp(history.KindCommitTasks, tasks)
 	t.env.Recorder.Begin(op)
-	call := l.RoundTrip(req, t.Timeout)
+	call := t.client.Record(l, req)
 	if t.failed(call) || slices.ContainsFunc(call.Resp.(*kmsg.OffsetCommitResponse).Topics, func(r kmsg.OffsetCommitResponseTopic) bool { return r.Partitions[0].ErrorCode != 0 }) {
 		t.env.Recorder.Drop(op)
 		return false

@@ -26,10 +26,7 @@ func CreateTopics(env *Env, specs []TopicSpec, limit time.Duration) ([]*Topic, e
 	var topics []*Topic
 	for _, spec := range specs {
 		for {
-			topic, code := createTopic(c, spec)
-			if topic == nil && kafka.ErrorCode(code) == kafka.ErrTopicAlreadyExists {
-				topic = findTopic(c, spec)
-			}
+			topic, code := createOrFind(c, spec)
 			if topic != nil {
 				topics = append(topics, topic)
 				break
@@ -71,6 +68,15 @@ func settings(s *TopicSpec) (all [][2]string) {
 	return all
 }
 
+// createOrFind is like createTopic, but accepts an existing topic.
+func createOrFind(c *actor.Client, spec TopicSpec) (*Topic, int16) {
+	topic, code := createTopic(c, spec)
+	if kafka.ErrorCode(code) == kafka.ErrTopicAlreadyExists {
+		topic = findTopic(c, spec)
+	}
+	return topic, code
+}
+
 // createTopic sends one request to create a topic. It returns nil unless the topic is known to have
 // been created. The error code is 0 if there was no response.
 func createTopic(c *actor.Client, spec TopicSpec) (*Topic, int16) {
@@ -85,12 +91,9 @@ func createTopic(c *actor.Client, spec TopicSpec) (*Topic, int16) {
 	}
 	c.SetVersion(req, least)
 	req.TimeoutMillis = int32(c.CallTimeout.Milliseconds())
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = spec.Name, spec.Partitions, cmp.Or(spec.Replicas, -1)
+	t := kmsg.CreateTopicsRequestTopic{Topic: spec.Name, NumPartitions: spec.Partitions, ReplicationFactor: cmp.Or(spec.Replicas, -1)}
 	for _, setting := range settings(&spec) {
-		one := kmsg.NewCreateTopicsRequestTopicConfig()
-		one.Name, one.Value = setting[0], kmsg.StringPtr(setting[1])
-		t.Configs = append(t.Configs, one)
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: setting[0], Value: &setting[1]})
 	}
 	req.Topics = append(req.Topics, t)
 	op := &history.Op{Client: c.Env.Name, Node: l.Node, Kind: history.KindCreateTopic, Layout: &history.Layout{Partitions: spec.Partitions}}
@@ -127,19 +130,10 @@ func findTopic(c *actor.Client, spec TopicSpec) *Topic {
 	if l == nil {
 		return nil
 	}
-	req := kmsg.NewPtrMetadataRequest()
+	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &spec.Name}}}
 	c.SetVersion(req, actor.MetadataNamesID)
-	one := kmsg.NewMetadataRequestTopic()
-	one.Topic = kmsg.StringPtr(spec.Name)
-	req.Topics = append(req.Topics, one)
-	call := l.RoundTrip(req, c.CallTimeout)
-	if call.Err != nil {
-		c.Failed(call.Err)
-		return nil
-	}
-	c.Succeeded()
-	resp := call.Resp.(*kmsg.MetadataResponse)
-	if len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {
+	resp, ok := c.Unrecorded(l, req).(*kmsg.MetadataResponse)
+	if !ok || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {
 		return nil
 	}
 	return c.Env.Recorder.Declare(spec, resp.Topics[0].TopicID)
@@ -151,11 +145,10 @@ func deleteTopic(c *actor.Client, topic *Topic) (gone bool) {
 	if l == nil {
 		return false
 	}
-	req := kmsg.NewPtrDeleteTopicsRequest()
+	req := &kmsg.DeleteTopicsRequest{
+		TimeoutMillis: int32(c.CallTimeout.Milliseconds()), TopicNames: []string{topic.Spec.Name}, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: topic.ID}},
+	}
 	c.SetVersion(req, c.LeastByID(actor.DeleteTopicByID))
-	one := kmsg.NewDeleteTopicsRequestTopic()
-	one.TopicID = topic.ID
-	req.TimeoutMillis, req.Topics, req.TopicNames = int32(c.CallTimeout.Milliseconds()), append(req.Topics, one), []string{topic.Spec.Name}
 	topic.Deleting()
 	op := &history.Op{Client: c.Env.Name, Node: l.Node, Kind: history.KindDeleteTopic, Topic: topic.Text()}
 	call := c.Record(l, req, op)

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +27,7 @@ type Transformer struct {
 
 // Run implements Actor.
 func (a Transformer) Run(env *Env) {
-	t := &transformer{member: newMember(a.Member, env), outputs: a.Outputs, quits: a.Quits, from: map[*actor.Cursor]int64{}}
+	t := &transformer{member: newMember(a.Member, actor.NewClient(env, a.Timeout)), outputs: a.Outputs, quits: a.Quits, from: map[*actor.Cursor]int64{}}
 	t.producer = newTransactor(a.Transactions, env, t.member.fetcher.Client)
 	t.member.work = t.transform
 	t.member.run()
@@ -62,7 +61,7 @@ func (t *transformer) transform() {
 	if f == stepOK {
 		f = x.step()
 	}
-	as, quits := t.membership(), !x.env.IsCalm() && x.env.Rand.IntN(actor.PerMille) < t.quits
+	as, quits := t.membership(), x.env.Chance(t.quits)
 	if early := quits && x.env.Rand.IntN(2) == 0; f == stepOK && early {
 		t.member.leave()
 		quits = false
@@ -74,7 +73,7 @@ func (t *transformer) transform() {
 		t.member.leave()
 	}
 	switch {
-	case f == stepOK && x.end(x.env.IsCalm() || x.env.Rand.IntN(actor.PerMille) >= x.Aborts):
+	case f == stepOK && x.end(!x.env.Chance(x.Aborts)):
 		for _, at := range read {
 			t.from[at] = at.Position
 		}
@@ -172,17 +171,12 @@ func (t *transformer) commitOffsets(read []*actor.Cursor, as membership) stepRes
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch = x.id, x.by, x.epoch
 	req.Group, req.Generation, req.MemberID, req.InstanceID = m.Group, as.generation, as.id, as.instance
 	for _, at := range read {
-		i := slices.IndexFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool { return t.TopicID == at.Topic.ID })
-		if i < 0 {
-			i = len(req.Topics)
-			one := kmsg.NewTxnOffsetCommitRequestTopic()
-			one.Topic, one.TopicID = at.Topic.Spec.Name, at.Topic.ID
-			req.Topics = append(req.Topics, one)
-		}
+		topic := actor.FindOrAdd(&req.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: at.Topic.Spec.Name, TopicID: at.Topic.ID},
+			func(t kmsg.TxnOffsetCommitRequestTopic) bool { return t.TopicID == at.Topic.ID })
 		metadata := "m" + strconv.FormatUint(m.env.Recorder.NewValue(), 10)
 		p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 		p.Partition, p.Offset, p.Metadata = at.Number, at.Position, &metadata
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
+		topic.Partitions = append(topic.Partitions, p)
 		op := m.offsetOp(history.KindCommitOffset, at, history.Unknown, 0)
 		op.Offset.Member, op.Offset.Generation = as.who, as.generation
 		op.Offset.Value, op.Offset.Metadata, op.Offset.Txn, op.Offset.From, op.Offset.CoordinatorEpoch = at.Position, metadata, x.txn, t.from[at], history.Unknown
@@ -213,9 +207,8 @@ func (t *transformer) tryCommit(req *kmsg.TxnOffsetCommitRequest) stepResult {
 			}
 		}
 	}
+	m.checkCoordinator(worst)
 	switch kafka.ErrorCode(worst) {
-	case kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable:
-		m.coordinator = actor.AnyNode
 	case kafka.ErrIllegalGeneration, kafka.ErrRebalanceInProgress, kafka.ErrUnknownMemberID, kafka.ErrFencedInstanceID:
 		m.handleCode(worst)
 	}

@@ -178,7 +178,7 @@ func (x *transactor) reset() {
 
 // errs draws whether the producer responds to an error by requesting a new epoch.
 func (x *transactor) errs() bool {
-	return !x.env.IsCalm() && x.env.Rand.IntN(actor.PerMille) < x.Renews
+	return x.env.Chance(x.Renews)
 }
 
 // abandon abandons a transaction that did not complete.
@@ -304,7 +304,7 @@ func (x *transactor) persist(try func() stepResult) stepResult {
 		if x.env.Stopping() || x.env.Clock.Mono() >= until || x.errs() {
 			return stepRetry
 		}
-		if x.Despairs > 0 && !x.env.IsCalm() && x.env.Rand.IntN(actor.PerMille) < x.Despairs {
+		if x.draws(x.Despairs) {
 			x.env.Trace("abandons " + x.txn)
 			return replaced
 		}
@@ -383,12 +383,7 @@ func (x *transactor) settle(outcome history.Outcome) {
 
 // put queues a batch of new records for a partition.
 func (x *transactor) put(topic *Topic, number int32, n int) {
-	i := slices.IndexFunc(x.lanes, func(l *txnLane) bool { return l.topic == topic && l.number == number })
-	if i < 0 {
-		i = len(x.lanes)
-		x.lanes = append(x.lanes, &txnLane{topic: topic, number: number})
-	}
-	l := x.lanes[i]
+	l := *actor.FindOrAdd(&x.lanes, &txnLane{topic: topic, number: number}, func(l *txnLane) bool { return l.topic == topic && l.number == number })
 	b := &txnBatch{lane: l, base: l.sequence}
 	var err error
 	x.maker.Suit(&topic.Spec)
@@ -457,12 +452,7 @@ func (x *transactor) produce(b *txnBatch) *kmsg.ProduceRequest {
 		x.client.SetVersion(req, actor.ProduceAdds)
 	}
 	req.TransactionID, req.Acks, req.TimeoutMillis = kmsg.StringPtr(x.id), -1, int32(max(x.client.CallTimeout/2, produceTimeoutMin).Milliseconds())
-	t := kmsg.NewProduceRequestTopic()
-	t.Topic, t.TopicID = b.lane.topic.Spec.Name, b.lane.topic.ID
-	p := kmsg.NewProduceRequestTopicPartition()
-	p.Partition, p.Records = b.lane.number, b.raw
-	t.Partitions = append(t.Partitions, p)
-	req.Topics = append(req.Topics, t)
+	addBatch(req, b.lane.topic, b.lane.number, b.raw)
 	return req
 }
 
@@ -490,13 +480,7 @@ func (x *transactor) awaitAll() stepResult {
 // awaitOne waits for one response. behind is true if an earlier batch was not accepted.
 func (x *transactor) awaitOne(b *txnBatch, within time.Duration, behind bool) stepResult {
 	if !actor.Closed(b.call.Done) {
-		timer := x.env.Clock.NewTimer(max(within, 0))
-		select {
-		case <-b.call.Done:
-		case <-timer.C():
-			b.link.Close(actor.ErrTimeout)
-		}
-		timer.Stop()
+		b.link.Await(b.call, max(within, 0), nil)
 	}
 	<-b.call.Done
 	if b.call.Err != nil {
@@ -538,14 +522,9 @@ func (x *transactor) addPartitions() stepResult {
 		if len(l.batches) == 0 || slices.Contains(x.added, actor.Part{Topic: l.topic.ID, Number: l.number}) {
 			continue
 		}
-		i := slices.IndexFunc(req.Topics, func(t kmsg.AddPartitionsToTxnRequestTopic) bool { return t.Topic == l.topic.Spec.Name })
-		if i < 0 {
-			i = len(req.Topics)
-			t := kmsg.NewAddPartitionsToTxnRequestTopic()
-			t.Topic = l.topic.Spec.Name
-			req.Topics = append(req.Topics, t)
-		}
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, l.number)
+		t := actor.FindOrAdd(&req.Topics, kmsg.AddPartitionsToTxnRequestTopic{Topic: l.topic.Spec.Name},
+			func(t kmsg.AddPartitionsToTxnRequestTopic) bool { return t.Topic == l.topic.Spec.Name })
+		t.Partitions = append(t.Partitions, l.number)
 		x.added = append(x.added, actor.Part{Topic: l.topic.ID, Number: l.number})
 	}
 	return x.persist(func() stepResult {

@@ -56,9 +56,7 @@ func Plan(members []kmsg.JoinGroupResponseMember, topics []*Topic) ([]kmsg.SyncG
 	}
 	out := make([]kmsg.SyncGroupRequestGroupAssignment, 0, len(all))
 	for i := range all {
-		one := kmsg.NewSyncGroupRequestGroupAssignment()
-		one.MemberID, one.MemberAssignment = all[i].id, all[i].given.AppendTo(nil)
-		out = append(out, one)
+		out = append(out, kmsg.SyncGroupRequestGroupAssignment{MemberID: all[i].id, MemberAssignment: all[i].given.AppendTo(nil)})
 	}
 	return out, nil
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"slices"
 	"strconv"
 
@@ -18,17 +19,13 @@ import (
 const (
 	keys        = 23    // distinct keys per client
 	TimesBackMs = 5_000 // maximum age of a client's timestamps
-	fnvOffset64 = 14695981039346656037
-	fnvPrime64  = 1099511628211
 )
 
 // hash returns the 64-bit FNV-1a hash of b.
 func hash(b []byte) uint64 {
-	h := uint64(fnvOffset64)
-	for _, c := range b {
-		h = (h ^ uint64(c)) * fnvPrime64
-	}
-	return h
+	h := fnv.New64a()
+	h.Write(b)
+	return h.Sum64()
 }
 
 // AppendValue appends a value of the given size. It consists of the number and bytes derived from
@@ -189,7 +186,7 @@ func continues(got []history.Record, position int64) error {
 	return nil
 }
 
-// BatchReader decodes fetched batches. It is not safe for concurrent use.
+// BatchReader decodes fetched batches. The zero value is ready to use. It is not safe for concurrent use.
 type BatchReader struct {
 	reader   records.Reader
 	Metadata bool // the records are from the metadata log
@@ -198,8 +195,6 @@ type BatchReader struct {
 	Aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
 	ended   []int64 // producers whose current transaction is aborted
 }
-
-func NewBatchReader() *BatchReader { return &BatchReader{} }
 
 // Read returns the records in raw. As clients do, it skips the records of the first batch that
 // precede position, and an incomplete last batch. next is the offset after the last batch, or 0 if

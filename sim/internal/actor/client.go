@@ -121,6 +121,14 @@ func (c *Client) address(node int32) (int32, string) {
 	return AnyNode, c.Env.Bootstrap[drawn]
 }
 
+// AnyBroker draws a known broker. It returns AnyNode if there is none.
+func (c *Client) AnyBroker() int32 {
+	if len(c.Brokers) == 0 {
+		return AnyNode
+	}
+	return Pick(c.Env.Rand, c.Brokers...).Node
+}
+
 // Failed backs off exponentially after a failure.
 func (c *Client) Failed(err error) {
 	wait := min(backoffMax, backoffFirst<<min(c.failures, 8))

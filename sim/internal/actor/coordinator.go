@@ -30,13 +30,10 @@ func (c *Client) FindCoordinatorOf(kind int8, key string) (int32, bool) {
 	}
 	c.SetVersion(req, least)
 	req.CoordinatorKey, req.CoordinatorKeys, req.CoordinatorType = key, []string{key}, kind
-	call := l.RoundTrip(req, c.CallTimeout)
-	if call.Err != nil {
-		c.Failed(call.Err)
+	resp, ok := c.Unrecorded(l, req).(*kmsg.FindCoordinatorResponse)
+	if !ok {
 		return AnyNode, false
 	}
-	c.Succeeded()
-	resp := call.Resp.(*kmsg.FindCoordinatorResponse)
 	if resp.Version < findCoordinators {
 		resp.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{{Key: key, NodeID: resp.NodeID, Host: resp.Host, Port: resp.Port, ErrorCode: resp.ErrorCode}}
 	}

@@ -58,9 +58,17 @@ func (e *Env) Rest(mean time.Duration) {
 	}
 }
 
+// About draws a duration between half of mean and one and a half times mean.
+func (e *Env) About(mean time.Duration) time.Duration {
+	return mean/2 + time.Duration(e.Rand.Int64N(int64(mean)+1))
+}
+
+// Chance draws whether a disruptive event with a probability of perMille occurs. None occurs after Calm.
+func (e *Env) Chance(perMille int) bool { return !e.IsCalm() && e.Rand.IntN(PerMille) < perMille }
+
 // SleepIdle sleeps for about mean, or until Calm or Stop is closed.
 func (e *Env) SleepIdle(mean time.Duration) {
-	timer := e.Clock.NewTimer(mean/2 + time.Duration(e.Rand.Int64N(int64(mean)+1)))
+	timer := e.Clock.NewTimer(e.About(mean))
 	defer timer.Stop()
 	select {
 	case <-timer.C():

@@ -72,11 +72,11 @@ func (f *Fetched) Next() int64 {
 // Fetcher fetches for one actor.
 type Fetcher struct {
 	*Client
-	reader *BatchReader
+	reader BatchReader
 	Least  int16 // minimum usable Fetch version
 }
 
-func NewFetcher(c *Client) *Fetcher { return &Fetcher{Client: c, reader: NewBatchReader()} }
+func NewFetcher(c *Client) *Fetcher { return &Fetcher{Client: c} }
 
 // Fetch fetches from a node at the given cursors and records one operation per partition. If s is
 // nil, it uses no session. The results are in the order of the cursors, and with a session they
@@ -100,21 +100,13 @@ func (f *Fetcher) Fetch(l *Link, cursors []*Cursor, o FetchLimits, s *Session) (
 	if s != nil {
 		s.fill(req)
 	}
-	for _, op := range ops {
-		f.Env.Recorder.Begin(op)
-	}
-	call := l.RoundTrip(req, f.CallTimeout+o.MaxWait)
+	call := f.RecordUntil(l, req, f.CallTimeout+o.MaxWait, nil, ops...)
 	if call.Err != nil {
-		for _, op := range ops {
-			f.Env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
-		}
-		f.Failed(call.Err)
 		if s != nil {
 			s.lost()
 		}
 		return nil, false
 	}
-	f.Succeeded()
 	resp := call.Resp.(*kmsg.FetchResponse)
 	if s != nil {
 		s.take(resp, call.At)
@@ -163,16 +155,11 @@ func (f *Fetcher) opOf(at *Cursor, node int32, travel int64, epoch int32, o Fetc
 
 // addCursor adds a cursor to a request.
 func addCursor(req *kmsg.FetchRequest, at *Cursor, epoch, partBytes int32) {
-	i := slices.IndexFunc(req.Topics, func(t kmsg.FetchRequestTopic) bool { return t.TopicID == at.Topic.ID })
-	if i < 0 {
-		t := kmsg.NewFetchRequestTopic()
-		t.Topic, t.TopicID = at.Topic.Spec.Name, at.Topic.ID
-		i = len(req.Topics)
-		req.Topics = append(req.Topics, t)
-	}
+	t := FindOrAdd(&req.Topics, kmsg.FetchRequestTopic{Topic: at.Topic.Spec.Name, TopicID: at.Topic.ID},
+		func(t kmsg.FetchRequestTopic) bool { return t.TopicID == at.Topic.ID })
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = at.Number, at.Position, epoch, partBytes
-	req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
+	t.Partitions = append(t.Partitions, p)
 }
 
 // one processes the response for one cursor and ends its operation. If a session omits the
@@ -245,6 +232,13 @@ func (f *Fetcher) Seek(at *Cursor, position int64) {
 	f.Env.Recorder.Begin(op)
 	at.Position = position
 	f.Env.Recorder.End(op, history.OutcomeOK, 0, op.Invoke)
+}
+
+// SeekTo moves a cursor to the offset of a special timestamp, if the lookup succeeds.
+func (f *Fetcher) SeekTo(at *Cursor, target int64) {
+	if offset, ok := f.ListOffset(at, target); ok {
+		f.Seek(at, offset)
+	}
 }
 
 // GroupByLeader groups the cursors by leader, in order. It skips cursors whose leader is

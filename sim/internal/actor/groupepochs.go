@@ -59,18 +59,9 @@ func logOf(group string, partitions int32) int32 {
 
 // learnLogs fetches the number of partitions of the offsets topic, which never changes.
 func (c *Client) learnLogs(l *Link) {
-	req := kmsg.NewPtrMetadataRequest()
+	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(groupsTopic)}}}
 	c.SetVersion(req, AnyVersion)
-	one := kmsg.NewMetadataRequestTopic()
-	one.Topic = kmsg.StringPtr(groupsTopic)
-	req.Topics = append(req.Topics, one)
-	call := l.RoundTrip(req, c.CallTimeout)
-	if call.Err != nil {
-		c.Failed(call.Err)
-		return
-	}
-	c.Succeeded()
-	if resp := call.Resp.(*kmsg.MetadataResponse); len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == 0 {
+	if resp, ok := c.Unrecorded(l, req).(*kmsg.MetadataResponse); ok && len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == 0 {
 		c.GroupLogs = int32(len(resp.Topics[0].Partitions))
 		c.Env.Recorder.groupLogs.Store(c.GroupLogs)
 	}

@@ -161,7 +161,11 @@ func (l *Link) RoundTrip(req kmsg.Request, limit time.Duration) *Call {
 
 // RoundTripUntil is like roundTrip, but abandons the call when stop is closed.
 func (l *Link) RoundTripUntil(req kmsg.Request, limit time.Duration, stop <-chan struct{}) *Call {
-	c := l.Send(req, limit)
+	return l.Await(l.Send(req, limit), limit, stop)
+}
+
+// Await waits until a call is done. It closes the connection after limit, or when stop is closed.
+func (l *Link) Await(c *Call, limit time.Duration, stop <-chan struct{}) *Call {
 	timer := l.env.Clock.NewTimer(limit)
 	defer timer.Stop()
 	select {

@@ -1,11 +1,8 @@
 package actor
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
 )
 
@@ -22,12 +19,9 @@ func (f *Fetcher) ListOffset(at *Cursor, target int64) (offset int64, ok bool) {
 	if req.Version >= ListCommitted && f.Env.Rand.IntN(2) == 0 {
 		req.IsolationLevel = 1
 	}
-	t := kmsg.NewListOffsetsRequestTopic()
-	t.Topic = at.Topic.Spec.Name
 	p := kmsg.NewListOffsetsRequestTopicPartition()
 	p.Partition, p.CurrentLeaderEpoch, p.Timestamp = at.Number, known.Epoch, target
-	t.Partitions = append(t.Partitions, p)
-	req.Topics = append(req.Topics, t)
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: at.Topic.Spec.Name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
 
 	op := &history.Op{Client: f.Env.Name, Node: l.Node, Kind: history.KindListOffsets, Topic: at.Topic.Text(), Partition: at.Number}
 	call := f.Record(l, req, op)
@@ -72,15 +66,8 @@ func (f *Fetcher) EpochEnd(at *Cursor, epoch int32) {
 	if l == nil {
 		return
 	}
-	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	req := EpochEndRequest(at.Topic.Spec.Name, kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: at.Number, CurrentLeaderEpoch: known.Epoch, LeaderEpoch: epoch})
 	f.SetVersion(req, AnyVersion)
-	req.ReplicaID = -1
-	t := kmsg.NewOffsetForLeaderEpochRequestTopic()
-	t.Topic = at.Topic.Spec.Name
-	p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
-	p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = at.Number, known.Epoch, epoch
-	t.Partitions = append(t.Partitions, p)
-	req.Topics = append(req.Topics, t)
 
 	op := &history.Op{Client: f.Env.Name, Node: l.Node, Kind: history.KindEpochEnd, Topic: at.Topic.Text(), Partition: at.Number}
 	call := f.Record(l, req, op)
@@ -100,32 +87,11 @@ func (f *Fetcher) EpochEnd(at *Cursor, epoch int32) {
 	f.Env.Recorder.Answered(op, response.ErrorCode, call.At)
 }
 
-// Record starts an operation and sends its request. It ends the operation if there is no response.
-func (c *Client) Record(l *Link, req kmsg.Request, op *history.Op) *Call {
-	return c.RecordUntil(l, req, op, c.CallTimeout, nil)
-}
-
-// RecordUntil is like record, but has its own timeout and abandons the call when stop is closed.
-func (c *Client) RecordUntil(l *Link, req kmsg.Request, op *history.Op, limit time.Duration, stop <-chan struct{}) *Call {
-	c.Env.Recorder.Begin(op)
-	call := l.RoundTripUntil(req, limit, stop)
-	if call.Err == nil {
-		c.Succeeded()
-		return call
+// EpochEndRequest returns a consumer's OffsetForLeaderEpoch request for one partition.
+func EpochEndRequest(topic string, p kmsg.OffsetForLeaderEpochRequestTopicPartition) *kmsg.OffsetForLeaderEpochRequest {
+	return &kmsg.OffsetForLeaderEpochRequest{
+		ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}}},
 	}
-	outcome := call.Unknown()
-	if history.Classify(op.Kind, int16(kafka.ErrUnknownServerError)) == history.OutcomeFailed {
-		outcome = history.OutcomeFailed // the operation has no effect
-	}
-	c.Env.Recorder.End(op, outcome, 0, call.At)
-	c.Failed(call.Err)
-	return call
-}
-
-// Mismatch ends an operation whose response does not match the request.
-func (c *Client) Mismatch(op *history.Op, call *Call) {
-	c.Env.Recorder.Fail(c.Env.Name, "the response to "+kmsg.NameForKey(call.Req.Key())+" does not match the request")
-	c.Env.Recorder.End(op, history.Classify(op.Kind, int16(kafka.ErrUnknownServerError)), 0, call.At)
 }
 
 func SettingOp(c *Client, l *Link, topic *Topic, name string, kind history.Kind) *history.Op {
@@ -133,4 +99,14 @@ func SettingOp(c *Client, l *Link, topic *Topic, name string, kind history.Kind)
 		Client: c.Env.Name, Node: l.Node, Kind: kind, Topic: topic.Text(),
 		Config: &history.Config{Resource: "topic/" + topic.Text(), Name: name},
 	}
+}
+
+// AlterOp returns the operation that changes a topic's setting. Nil deletes the setting.
+func AlterOp(c *Client, l *Link, topic *Topic, name string, value *string) *history.Op {
+	op := SettingOp(c, l, topic, name, history.KindAlterConfig)
+	op.Config.Unset = value == nil
+	if value != nil {
+		op.Config.Value = *value
+	}
+	return op
 }

@@ -32,13 +32,11 @@ func (c *Client) Refresh(topics []*Topic) bool {
 		req.Topics = append(req.Topics, one)
 	}
 	c.asked = max(now, 1)
-	call := l.RoundTrip(req, c.CallTimeout) // not recorded, because it would count as progress
-	if call.Err != nil {
-		c.Failed(call.Err)
+	resp, ok := c.Unrecorded(l, req).(*kmsg.MetadataResponse) // an operation would count as progress
+	if !ok {
 		return false
 	}
-	c.Succeeded()
-	c.Learn(call.Resp.(*kmsg.MetadataResponse), topics)
+	c.Learn(resp, topics)
 	return len(c.Brokers) > 0
 }
 

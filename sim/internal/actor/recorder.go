@@ -2,6 +2,7 @@ package actor
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -119,11 +120,7 @@ func appendText(b []byte, s string) []byte {
 }
 
 // keep retains the first error. The caller holds the lock.
-func (r *Recorder) keep(err error) {
-	if r.err == nil {
-		r.err = err
-	}
-}
+func (r *Recorder) keep(err error) { r.err = cmp.Or(r.err, err) }
 
 // endLine takes the result of writing a line. It flushes the line, so that a panic does not lose it.
 // The caller holds the lock.

@@ -12,7 +12,7 @@ const scanName = "scan"
 // for concurrent use.
 type Scanner struct {
 	recorder *Recorder
-	reader   *BatchReader
+	reader   BatchReader
 	seen     map[scanned]mark
 }
 
@@ -32,7 +32,7 @@ type mark struct {
 
 // NewScanner returns an empty scanner.
 func NewScanner(r *Recorder) *Scanner {
-	return &Scanner{recorder: r, reader: NewBatchReader(), seen: map[scanned]mark{}}
+	return &Scanner{recorder: r, seen: map[scanned]mark{}}
 }
 
 // Scan records the batches in raw, which is a part of a node's log. It records only new or changed

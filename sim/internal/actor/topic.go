@@ -135,13 +135,7 @@ func (r *Recorder) Declare(spec TopicSpec, id [16]byte) *Topic {
 	t := &Topic{Spec: spec, ID: id, partitions: spec.Partitions}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, known := range r.topics {
-		if known.ID == id {
-			return known
-		}
-	}
-	r.topics = append(r.topics, t)
-	return t
+	return *FindOrAdd(&r.topics, t, func(known *Topic) bool { return known.ID == id })
 }
 
 // Topics returns all declared topics in order of declaration.

@@ -49,7 +49,6 @@ const (
 	EndBumps    = 5
 	AddMost     = 3 // for AddPartitionsToTxn; higher versions are for brokers only
 	TxnMember   = 3 // for TxnOffsetCommit; identifies the member
-	txnByID     = 6
 )
 
 // keyRange is the range of supported versions of a request.
@@ -86,13 +85,10 @@ func (c *Client) SetVersionBelow(req kmsg.Request, least, bound int16) {
 func (c *Client) learnVersions(l *Link) bool {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = int16(c.Env.Rand.IntN(int(req.MaxVersion())+1)), "sim", "1"
-	call := l.RoundTrip(req, c.CallTimeout)
-	if call.Err != nil {
-		c.Failed(call.Err)
+	resp, ok := c.Unrecorded(l, req).(*kmsg.ApiVersionsResponse)
+	if !ok {
 		return false
 	}
-	c.Succeeded()
-	resp := call.Resp.(*kmsg.ApiVersionsResponse)
 	if resp.ErrorCode != 0 || len(resp.ApiKeys) == 0 {
 		c.Env.Recorder.Fail(c.Env.Name, "the ApiVersions response lists no requests")
 		return false

@@ -79,11 +79,11 @@ func (o *Operator) alterQuotas(c Change, names []string) error {
 		}
 		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: name, Value: value, Remove: c.Values[name] == ""})
 	}
-	response, err := o.roundTrip(&kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{entry}})
+	resp, err := ask[*kmsg.AlterClientQuotasResponse](o, &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{entry}})
 	if err != nil {
 		return err
 	}
-	result := response.(*kmsg.AlterClientQuotasResponse).Entries[0]
+	result := resp.Entries[0]
 	return codeError("alter quotas", result.ErrorCode, result.ErrorMessage)
 }
 
@@ -106,23 +106,17 @@ func (o *Operator) alterSettings(c Change, names []string) error {
 		}
 		resource.Configs = append(resource.Configs, one)
 		if c.Topic != nil && !c.Invalid {
-			op := actor.SettingOp(o.client, l, c.Topic, name, history.KindAlterConfig)
-			op.Request, op.Config.Value, op.Config.Unset = request, value, value == ""
-			recorder.Begin(op)
+			op := actor.AlterOp(o.client, l, c.Topic, name, one.Value)
+			op.Request = request
 			ops = append(ops, op)
 		}
 	}
 	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	o.client.SetVersion(req, actor.AnyVersion)
-	call := l.RoundTrip(req, o.client.CallTimeout)
+	call := o.client.Record(l, req, ops...)
 	if call.Err != nil {
-		for _, op := range ops {
-			recorder.End(op, call.Unknown(), 0, call.At)
-		}
-		o.client.Failed(call.Err)
 		return call.Err
 	}
-	o.client.Succeeded()
 	result := call.Resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
 	for _, op := range ops {
 		recorder.Answered(op, result.ErrorCode, call.At)

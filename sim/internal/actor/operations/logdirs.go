@@ -17,14 +17,12 @@ func (o *Operator) MoveToDir(node int32, topic string, partition int32, dir stri
 	if l == nil || l.Node != node {
 		return errNoResponse
 	}
-	call := l.RoundTrip(&kmsg.AlterReplicaLogDirsRequest{Version: alterReplicaLogDirsVersion, Dirs: []kmsg.AlterReplicaLogDirsRequestDir{
+	call := o.client.Record(l, &kmsg.AlterReplicaLogDirsRequest{Version: alterReplicaLogDirsVersion, Dirs: []kmsg.AlterReplicaLogDirsRequestDir{
 		{Dir: dir, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: topic, Partitions: []int32{partition}}}},
-	}}, o.client.CallTimeout)
+	}})
 	if call.Err != nil {
-		o.client.Failed(call.Err)
 		return call.Err
 	}
-	o.client.Succeeded()
 	code := call.Resp.(*kmsg.AlterReplicaLogDirsResponse).Topics[0].Partitions[0].ErrorCode
 	return codeError(fmt.Sprintf("move %s/%d to %s", topic, partition, dir), code, nil)
 }

@@ -42,7 +42,7 @@ func (a MetadataReader) Run(env *actor.Env) {
 				r.fetch(s)
 			}
 		}
-		env.Clock.Sleep(a.Every/2+time.Duration(env.Rand.Int64N(int64(a.Every)+1)), env.Stop)
+		env.Clock.Sleep(env.About(a.Every), env.Stop)
 	}
 }
 
@@ -124,11 +124,8 @@ func (r *metadataReader) fetch(s *controllerCursor) {
 func (s *controllerCursor) request() *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.SessionEpoch, req.MinBytes, req.MaxBytes = metadataFetchVersion, history.Unknown, 1, metadataFetchBytes
-	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.TopicID = kafka.MetadataTopicName, kafka.MetadataTopicUUID
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.CurrentLeaderEpoch, p.PartitionMaxBytes, p.FetchOffset, p.LastFetchedEpoch = history.Unknown, metadataFetchBytes, s.position, s.epoch
-	t.Partitions = append(t.Partitions, p)
-	req.Topics = append(req.Topics, t)
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: kafka.MetadataTopicName, TopicID: kafka.MetadataTopicUUID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	return req
 }

@@ -32,19 +32,15 @@ func NewOperator(env *actor.Env, limit time.Duration) *Operator {
 // Close closes the operator's connections.
 func (o *Operator) Close() { o.client.Close() }
 
-// roundTrip sends a request to any node.
-func (o *Operator) roundTrip(req kmsg.Request) (kmsg.Response, error) {
+// ask sends a request to any node, and returns its response of type R.
+func ask[R kmsg.Response](o *Operator, req kmsg.Request) (resp R, err error) {
 	l := o.client.Link(actor.AnyNode)
 	if l == nil {
-		return nil, errNoResponse
+		return resp, errNoResponse
 	}
-	call := l.RoundTrip(req, o.client.CallTimeout)
-	if call.Err != nil {
-		o.client.Failed(call.Err)
-		return nil, call.Err
-	}
-	o.client.Succeeded()
-	return call.Resp, nil
+	call := o.client.Record(l, req)
+	resp, _ = call.Resp.(R)
+	return resp, call.Err
 }
 
 // codeError converts an error code to an error. It returns nil for code 0.
@@ -61,17 +57,10 @@ func codeError(what string, code int16, message *string) error {
 
 // quorum returns the voters and observers of the metadata quorum.
 func (o *Operator) quorum() (*kmsg.DescribeQuorumResponseTopicPartition, error) {
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Version = describeQuorumVersion
-	t := kmsg.NewDescribeQuorumRequestTopic()
-	t.Topic = kafka.MetadataTopicName
-	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
-	req.Topics = append(req.Topics, t)
-	response, err := o.roundTrip(req)
+	q, err := ask[*kmsg.DescribeQuorumResponse](o, DescribeQuorumRequest())
 	if err != nil {
 		return nil, err
 	}
-	q := response.(*kmsg.DescribeQuorumResponse)
 	if err := codeError("describe the quorum", q.ErrorCode, q.ErrorMessage); err != nil || len(q.Topics) != 1 || len(q.Topics[0].Partitions) != 1 {
 		return nil, errors.Join(errNoResponse, err)
 	}
@@ -120,24 +109,21 @@ func (o *Operator) ReplaceVoter(node int32, now [16]byte) error {
 }
 
 func (o *Operator) removeVoter(node int32, directory [16]byte) error {
-	req := kmsg.NewPtrRemoveRaftVoterRequest()
-	req.VoterID, req.VoterDirectoryID = node, directory
-	response, err := o.roundTrip(req)
+	req := &kmsg.RemoveRaftVoterRequest{VoterID: node, VoterDirectoryID: directory}
+	resp, err := ask[*kmsg.RemoveRaftVoterResponse](o, req)
 	if err != nil {
 		return err
 	}
-	resp := response.(*kmsg.RemoveRaftVoterResponse)
 	return codeError(fmt.Sprintf("remove voter %d", node), resp.ErrorCode, resp.ErrorMessage)
 }
 
 func (o *Operator) addVoter(node int32, directory [16]byte) error {
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.Version, req.VoterID, req.VoterDirectoryID, req.TimeoutMillis = addVoterVersion, node, directory, int32(o.client.CallTimeout.Milliseconds())
-	response, err := o.roundTrip(req)
+	resp, err := ask[*kmsg.AddRaftVoterResponse](o, req)
 	if err != nil {
 		return err
 	}
-	resp := response.(*kmsg.AddRaftVoterResponse)
 	return codeError(fmt.Sprintf("add voter %d", node), resp.ErrorCode, resp.ErrorMessage)
 }
 
@@ -145,18 +131,14 @@ func (o *Operator) addVoter(node int32, directory [16]byte) error {
 func (o *Operator) Reassign(topic *actor.Topic, partition int32, replicas []int32) error {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.Version, req.TimeoutMillis = reassignVersion, int32(o.client.CallTimeout.Milliseconds())
-	t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
-	t.Topic = topic.Spec.Name
-	p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-	p.Partition, p.Replicas = partition, replicas
-	t.Partitions = append(t.Partitions, p)
-	req.Topics = append(req.Topics, t)
-	response, err := o.roundTrip(req)
+	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
+		{Topic: topic.Spec.Name, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: partition, Replicas: replicas}}},
+	}
+	resp, err := ask[*kmsg.AlterPartitionAssignmentsResponse](o, req)
 	if err != nil {
 		topic.Moved(partition, replicas, false, 0)
 		return err
 	}
-	resp := response.(*kmsg.AlterPartitionAssignmentsResponse)
 	what := fmt.Sprintf("move %s/%d to %v", topic.Spec.Name, partition, replicas)
 	if err := codeError(what, resp.ErrorCode, resp.ErrorMessage); err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		topic.Moved(partition, replicas, false, 0)
@@ -172,17 +154,15 @@ func (o *Operator) ElectPreferred(topic *actor.Topic) error {
 	req := kmsg.NewPtrElectLeadersRequest()
 	o.client.SetVersion(req, actor.AnyVersion)
 	req.TimeoutMillis = int32(o.client.CallTimeout.Milliseconds())
-	t := kmsg.NewElectLeadersRequestTopic()
-	t.Topic = topic.Spec.Name
+	t := kmsg.ElectLeadersRequestTopic{Topic: topic.Spec.Name}
 	for number := range topic.Partitions() {
 		t.Partitions = append(t.Partitions, number)
 	}
 	req.Topics = append(req.Topics, t)
-	response, err := o.roundTrip(req)
+	resp, err := ask[*kmsg.ElectLeadersResponse](o, req)
 	if err != nil {
 		return err
 	}
-	resp := response.(*kmsg.ElectLeadersResponse)
 	err = codeError("elect preferred leaders of "+topic.Spec.Name, resp.ErrorCode, nil)
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
@@ -198,15 +178,14 @@ const metadataFeature = "metadata.version"
 // UpdateFeatures requests the current metadata version, which changes nothing. If unknown is true,
 // it requests an unsupported version, which must be rejected.
 func (o *Operator) UpdateFeatures(unknown bool) error {
-	ask := kmsg.NewPtrApiVersionsRequest()
-	ask.Version, ask.ClientSoftwareName, ask.ClientSoftwareVersion = 3, "sim", "1"
-	response, err := o.roundTrip(ask)
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = 3, "sim", "1"
+	resp, err := ask[*kmsg.ApiVersionsResponse](o, req)
 	if err != nil {
 		return err
 	}
-	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-	update.Feature, update.UpgradeType = metadataFeature, 1
-	for _, f := range response.(*kmsg.ApiVersionsResponse).FinalizedFeatures {
+	update := kmsg.UpdateFeaturesRequestFeatureUpdate{Feature: metadataFeature, UpgradeType: 1}
+	for _, f := range resp.FinalizedFeatures {
 		if f.Name == metadataFeature {
 			update.MaxVersionLevel = f.MaxVersionLevel
 		}
@@ -229,11 +208,10 @@ func (o *Operator) updateFeature(update kmsg.UpdateFeaturesRequestFeatureUpdate)
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	o.client.SetVersion(req, actor.AnyVersion)
 	req.TimeoutMillis, req.FeatureUpdates = int32(o.client.CallTimeout.Milliseconds()), append(req.FeatureUpdates, update)
-	response, err := o.roundTrip(req)
+	resp, err := ask[*kmsg.UpdateFeaturesResponse](o, req)
 	if err != nil {
 		return err
 	}
-	resp := response.(*kmsg.UpdateFeaturesResponse)
 	what := fmt.Sprintf("set %s to %d", update.Feature, update.MaxVersionLevel)
 	err = codeError(what, resp.ErrorCode, resp.ErrorMessage)
 	for _, r := range resp.Results {
@@ -244,16 +222,12 @@ func (o *Operator) updateFeature(update kmsg.UpdateFeaturesRequestFeatureUpdate)
 
 // Replicas returns a partition's replicas and its ISR, or nil if no node reports them.
 func (o *Operator) Replicas(topic *actor.Topic, partition int32) (all, inSync []int32) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Version = actor.MetadataByID
-	t := kmsg.NewMetadataRequestTopic()
-	t.TopicID = topic.ID
-	req.Topics = append(req.Topics, t)
-	response, err := o.roundTrip(req)
+	req := &kmsg.MetadataRequest{Version: actor.MetadataByID, Topics: []kmsg.MetadataRequestTopic{{TopicID: topic.ID}}}
+	resp, err := ask[*kmsg.MetadataResponse](o, req)
 	if err != nil {
 		return nil, nil
 	}
-	for _, t := range response.(*kmsg.MetadataResponse).Topics {
+	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if p.Partition == partition {
 				return p.Replicas, p.ISR

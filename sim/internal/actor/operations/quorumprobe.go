@@ -57,7 +57,7 @@ func (a QuorumProbe) Run(env *actor.Env) {
 		case 0:
 			c.ask(actor.Pick(env.Rand, c.cursors...), &kmsg.DescribeClusterRequest{Version: 1, EndpointType: actor.Pick[int8](env.Rand, 1, 2, 2, 3)})
 		case 1:
-			req := describeQuorumRequest()
+			req := DescribeQuorumRequest()
 			t := &req.Topics[0]
 			t.Topic, t.Partitions[0].Partition = rarely(env, t.Topic, "other"), rarely[int32](env, 0, 1)
 			t.Partitions = rarely(env, t.Partitions, nil)
@@ -71,7 +71,8 @@ func (a QuorumProbe) Run(env *actor.Env) {
 	}
 }
 
-func describeQuorumRequest() *kmsg.DescribeQuorumRequest {
+// DescribeQuorumRequest returns a request that describes the metadata quorum.
+func DescribeQuorumRequest() *kmsg.DescribeQuorumRequest {
 	return &kmsg.DescribeQuorumRequest{Version: describeQuorumVersion, Topics: []kmsg.DescribeQuorumRequestTopic{
 		{Topic: kafka.MetadataTopicName, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)},
 	}}

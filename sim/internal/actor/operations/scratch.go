@@ -125,7 +125,7 @@ func (s *scratch) timeoutMs() int32 { return int32(s.client.CallTimeout.Millisec
 func (s *scratch) change(what string, req kmsg.Request) {
 	s.env.Trace(actor.ScratchTopic + ": " + what)
 	s.client.SetVersion(req, actor.AnyVersion)
-	if _, err := s.roundTrip(req); err != nil {
+	if _, err := ask[kmsg.Response](s.Operator, req); err != nil {
 		s.topic = nil
 	}
 }

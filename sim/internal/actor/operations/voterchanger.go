@@ -50,7 +50,7 @@ func (v *VoterChanger) retry(req kmsg.Request, done func(kmsg.Response) bool) {
 
 // checkVoters waits until the active controller describes the expected voters.
 func (v *VoterChanger) checkVoters() {
-	v.retry(describeQuorumRequest(), func(response kmsg.Response) bool {
+	v.retry(DescribeQuorumRequest(), func(response kmsg.Response) bool {
 		resp, _ := response.(*kmsg.DescribeQuorumResponse)
 		if resp == nil || resp.ErrorCode != 0 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
 			return false

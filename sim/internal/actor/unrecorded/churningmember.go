@@ -60,6 +60,11 @@ func (a *groupClient) upTo(most time.Duration) time.Duration {
 	return time.Duration(a.Env.Rand.Int64N(int64(most)))
 }
 
+// version draws a version from least to most.
+func (a *groupClient) version(least, most int16) int16 {
+	return least + int16(a.Env.Rand.IntN(int(most-least)+1))
+}
+
 // ask sends a request to the coordinator of a key, in a version from least to most. It returns nil if
 // there is no response.
 func (a *groupClient) ask(kind int8, key string, req kmsg.Request, least, most int16) kmsg.Response {
@@ -75,13 +80,11 @@ func (a *groupClient) ask(kind int8, key string, req kmsg.Request, least, most i
 	if l == nil {
 		return nil
 	}
-	req.SetVersion(least + int16(a.Env.Rand.IntN(int(most-least)+1)))
-	call := l.RoundTripUntil(req, a.Timeout, a.Env.Stop)
+	req.SetVersion(a.version(least, most))
+	call := a.RecordUntil(l, req, a.Timeout, a.Env.Stop)
 	if call.Err != nil {
-		a.Failed(call.Err)
 		return nil
 	}
-	a.Succeeded()
 	a.coordinators[r] = node
 	a.checkGroupResponse(req, call.Resp)
 	return call.Resp

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/rejections"
 )
 
 // This file checks what a broker adds to the responses of its group coordinators, which their audits cannot see.
@@ -20,7 +21,7 @@ func (a *groupClient) checkGroupResponse(req kmsg.Request, resp kmsg.Response) {
 		a.Env.Recorder.Fail(a.Env.Name, fmt.Sprintf("%s for the groups %q returns the groups %q", name, asked, got))
 	}
 	for _, code := range writeErrors(resp) {
-		if code := kafka.ErrorCode(code); untranslated(code, req.GetVersion()) {
+		if untranslated(code, req.GetVersion()) {
 			a.Env.Recorder.Fail(a.Env.Name, name+" returns "+code.Name())
 		}
 	}
@@ -59,28 +60,12 @@ func namedGroups(req kmsg.Request, resp kmsg.Response) (asked, got []string) {
 }
 
 // writeErrors returns the error codes of a response that a member receives after the coordinator has written records.
-func writeErrors(resp kmsg.Response) (codes []int16) {
-	switch r := resp.(type) {
-	case *kmsg.JoinGroupResponse:
-		return []int16{r.ErrorCode}
-	case *kmsg.SyncGroupResponse:
-		return []int16{r.ErrorCode}
-	case *kmsg.ConsumerGroupHeartbeatResponse:
-		return []int16{r.ErrorCode}
-	case *kmsg.OffsetCommitResponse:
-		for _, t := range r.Topics {
-			for _, p := range t.Partitions {
-				codes = append(codes, p.ErrorCode)
-			}
-		}
-	case *kmsg.TxnOffsetCommitResponse:
-		for _, t := range r.Topics {
-			for _, p := range t.Partitions {
-				codes = append(codes, p.ErrorCode)
-			}
-		}
+func writeErrors(resp kmsg.Response) []kafka.ErrorCode {
+	switch resp.(type) {
+	case *kmsg.JoinGroupResponse, *kmsg.SyncGroupResponse, *kmsg.ConsumerGroupHeartbeatResponse, *kmsg.OffsetCommitResponse, *kmsg.TxnOffsetCommitResponse:
+		return rejections.CodesOf(resp)
 	}
-	return codes
+	return nil
 }
 
 // untranslated reports whether code is an error of the log or of the transaction coordinator that a group coordinator

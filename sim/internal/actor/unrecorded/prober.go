@@ -35,7 +35,7 @@ type prober struct {
 	*groupClient
 	every  time.Duration
 	maker  *actor.BatchMaker
-	reader *actor.BatchReader
+	reader actor.BatchReader
 	topic  *actor.Topic  // has two partitions
 	log    []probedBatch // the acknowledged batches of partition 0
 	probedProducer
@@ -75,7 +75,7 @@ type probedOutcome struct {
 
 // Run implements Actor.
 func (a Prober) Run(env *actor.Env) {
-	p := &prober{groupClient: SharedGroups{Timeout: a.Timeout}.attend(env), every: a.Every, maker: actor.NewBatchMaker(env), reader: actor.NewBatchReader()}
+	p := &prober{groupClient: SharedGroups{Timeout: a.Timeout}.attend(env), every: a.Every, maker: actor.NewBatchMaker(env)}
 	defer p.Close()
 	for ; p.active(); p.Pause(a.Every) {
 		if p.topic == nil {
@@ -101,19 +101,9 @@ func (p *prober) call(l *actor.Link, req kmsg.Request) kmsg.Response {
 	if l == nil {
 		return nil
 	}
-	c := l.RoundTripUntil(req, p.Timeout, p.Env.Stop)
-	if c.Err != nil {
-		p.unsure = p.unsure || c.Sent
-		p.Failed(c.Err)
-		return nil
-	}
-	p.Succeeded()
+	c := p.RecordUntil(l, req, p.Timeout, p.Env.Stop)
+	p.unsure = p.unsure || c.Err != nil && c.Sent
 	return c.Resp
-}
-
-// version draws a version from least to most.
-func (p *prober) version(least, most int16) int16 {
-	return least + int16(p.Env.Rand.IntN(int(most-least)+1))
 }
 
 // coordinate sends a request to the transaction coordinator until the result is definite. It returns nil

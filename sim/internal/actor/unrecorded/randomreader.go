@@ -53,11 +53,8 @@ type readProbe struct {
 
 // target draws a node and a partition. It returns nil if either is unavailable.
 func (a *RandomReader) target(c *actor.Client) *readProbe {
-	draw, node := c.Env.Rand, actor.AnyNode
-	if len(c.Brokers) > 0 {
-		node = actor.Pick(draw, c.Brokers...).Node
-	}
-	l, spec := c.Link(node), actor.Pick(draw, &actor.TopicSpec{Name: actor.ScratchTopic}, &actor.Pick(draw, a.Topics...).Spec)
+	draw := c.Env.Rand
+	l, spec := c.Link(c.AnyBroker()), actor.Pick(draw, &actor.TopicSpec{Name: actor.ScratchTopic}, &actor.Pick(draw, a.Topics...).Spec)
 	if l == nil {
 		return nil
 	}
@@ -134,9 +131,7 @@ func (p *readProbe) listOffset(target int64) (listed kmsg.ListOffsetsResponseTop
 
 func (p *readProbe) epochEnd() {
 	one := kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: p.partition.Partition, CurrentLeaderEpoch: p.currentEpoch(), LeaderEpoch: p.pastEpoch()}
-	req := &kmsg.OffsetForLeaderEpochRequest{
-		ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: p.spec.Name, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{one}}},
-	}
+	req := actor.EpochEndRequest(p.spec.Name, one)
 	p.client.SetVersion(req, actor.AnyVersion)
 	if resp, ok := p.client.Unrecorded(p.link, req).(*kmsg.OffsetForLeaderEpochResponse); ok {
 		p.checkRole(req, resp.Topics[0].Partitions[0].ErrorCode, one.CurrentLeaderEpoch)

@@ -124,13 +124,10 @@ func (m *rebalancer) call(req kmsg.Request, least int16, limit time.Duration) km
 		return nil
 	}
 	m.SetVersion(req, least)
-	call := l.RoundTripUntil(req, limit, m.Env.Stop)
+	call := m.RecordUntil(l, req, limit, m.Env.Stop)
 	if call.Err != nil {
-		m.Failed(call.Err)
 		m.coordinator = actor.AnyNode
-		return nil
 	}
-	m.Succeeded()
 	return call.Resp
 }
 
