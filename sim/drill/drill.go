@@ -104,10 +104,6 @@ func (d *Driller) choose(ctx context.Context, bucket *simstore.Bucket, nowMs int
 	return cluster, points[d.Rand.IntN(len(points))], true
 }
 
-type discard struct{}
-
-func (discard) Emit(event.Event) {}
-
 // restore runs a node that restores a backup, and reads it. The node has its own network, and does
 // not clean the restored logs.
 func (d *Driller) restore(on world.Seams, key broker.MasterKey, r *broker.Restore) (c *contents, err error) {
@@ -124,7 +120,7 @@ func (d *Driller) restore(on world.Seams, key broker.MasterKey, r *broker.Restor
 	}
 	network := memnet.New(on.Clock)
 	node, err := broker.New(broker.Config{
-		Settings: settings, FS: memfs.New(), Network: network, Clock: on.Clock, Entropy: on.Entropy, Events: discard{}, Shards: 1, Restore: r,
+		Settings: settings, FS: memfs.New(), Network: network, Clock: on.Clock, Entropy: on.Entropy, Events: event.Discard{}, Shards: 1, Restore: r,
 		Store: store, MasterKey: key, Tuning: broker.Tuning{ProducerEpochLast: d.ProducerEpochLast},
 	})
 	if err != nil {

@@ -73,22 +73,16 @@ func (in *Injector) Run() {
 		site := in.Site(f.Name, nil)
 		track := in.cfg.Schedule.Track(f.Name, func() *rand.Rand { return in.stream(f.Name) })
 		site.Rand = track.Rand
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			for track.Next(wait(site, f.Every)) {
 				site.Node = nodes[site.Rand.IntN(len(nodes))]
 				track.Hits(site.Node.Host)
 				f.Strike(site)
 			}
-		}()
+		})
 	}
 	for _, n := range nodes {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			in.supervise(n)
-		}()
+		wg.Go(func() { in.supervise(n) })
 	}
 	wg.Wait()
 }

@@ -57,23 +57,8 @@ func (s Swarm) With(faults ...Fault) Swarm {
 // Without returns the swarm without the named faults.
 func (s Swarm) Without(names ...string) (out Swarm) {
 	out.Allowed = slices.DeleteFunc(slices.Clone(s.Allowed), func(name string) bool { return slices.Contains(names, name) })
-	for _, f := range s.Faults {
-		keep := true
-		for _, name := range names {
-			keep = keep && f.Name != name
-		}
-		if keep {
-			out.Faults = append(out.Faults, f)
-		}
-	}
+	out.Faults = slices.DeleteFunc(slices.Clone(s.Faults), func(f Rated) bool { return slices.Contains(names, f.Name) })
 	return out
 }
 
-func (s Swarm) has(name string) bool {
-	for _, f := range s.Faults {
-		if f.Name == name {
-			return true
-		}
-	}
-	return false
-}
+func (s Swarm) has(name string) bool { return slices.Contains(s.Names(), name) }

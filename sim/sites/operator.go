@@ -51,7 +51,7 @@ func (o *Operator) Run(first, second []world.NodeConfig) (err error) {
 	o.deleted = map[string]int64{}
 	from, to := o.newSite("a", first), o.newSite("b", second)
 	defer func(all ...*site) { err = errors.Join(err, o.shutDown(all)) }(from, to)
-	if err := o.retry("create the topics", func(ctx context.Context) error { return from.createTopics(ctx) }); err != nil {
+	if err := o.retry("create the topics", from.createTopics); err != nil {
 		return err
 	}
 	const roundTime = 15 * time.Second
@@ -160,12 +160,18 @@ func (o *Operator) cutOver(from, to *site, failover bool, mirrors []*world.Host,
 		}
 	}
 	o.trace("promoting site %s, failover %t", to.name, failover)
-	ends = map[string]int64{}
+	return o.promote(o.tools(from, to), to, failover)
+}
+
+// promote repeats a promotion or a failover until it succeeds, and returns the offsets at which the partitions
+// stopped following.
+func (o *Operator) promote(tools *cutover.Operator, to *site, failover bool) (map[string]int64, error) {
+	ends := map[string]int64{}
 	return ends, o.retry("promote", func(ctx context.Context) (err error) {
 		if failover {
-			_, err = o.tools(from, to).Failover(ctx)
+			_, err = tools.Failover(ctx)
 		} else {
-			_, err = o.tools(from, to).Promote(ctx, stepMax/4, func(string) {})
+			_, err = tools.Promote(ctx, stepMax/4, func(string) {})
 		}
 		if errors.Is(err, cutover.ErrNoTopics) { // an earlier attempt has succeeded without a response
 			err = nil

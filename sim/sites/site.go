@@ -8,7 +8,6 @@ package sites
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -20,7 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/mirror"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -96,30 +95,13 @@ func (o *Operator) startMirror(from, to *site) *world.Host {
 		topics = append(topics, t.Name)
 	}
 	h := o.World.AddHost(fmt.Sprint("m", o.instances), func(ctx context.Context, on world.Seams) error {
-		def := mirror.Service()
-		settings, _, err := service.Load(&def, []properties.Property{
+		return hosted.RunService(ctx, on, mirror.Service(), hosted.Log(on, slog.LevelInfo), []properties.Property{
 			{Name: "source.bootstrap.servers", Value: strings.Join(from.seeds, ",")}, {Name: "bootstrap.servers", Value: strings.Join(to.seeds, ",")},
 			{Name: "topics", Value: strings.Join(topics, "|")},
 			{Name: "listeners", Value: "http://:8085"}, {Name: "connections", Value: lanes}, {Name: "sync.interval.ms", Value: "1000"},
 			{Name: "request.timeout.ms", Value: "2000"}, {Name: "session.timeout.ms", Value: "6000"}, {Name: "replication.factor", Value: fmt.Sprint(len(to.nodes))},
 		})
-		if err != nil {
-			return err
-		}
-		return service.Run(ctx, &def, settings, service.Edges{
-			Life: on.Life, Clock: on.Clock, Entropy: on.Entropy, Dial: on.Net.Dial, Listen: on.Net.Listen, Hostname: on.Name,
-			ReadFile: func(name string) ([]byte, error) { return nil, errors.New("no file " + name) }, Logger: slog.New(slog.NewTextHandler(tracer(on.Trace), nil)),
-		})
 	})
 	mustStart(h.Start())
 	return h
-}
-
-// tracer writes a log to the trace.
-type tracer func(string)
-
-func (t tracer) Write(line []byte) (int, error) {
-	_, text, _ := strings.Cut(strings.TrimSpace(string(line)), " ") // without the time
-	t(text)
-	return len(line), nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/internal/mirroring/cutover"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -38,15 +37,10 @@ func (o *Operator) promoteStandby(from, to *site) error {
 	}); err != nil {
 		return err
 	}
-	ends, tools := map[string]int64{}, o.tools(from, to)
+	tools := o.tools(from, to)
 	tools.Topics, tools.Groups = from.has, regex.Equal(group)
-	if err := o.retry("promote", func(ctx context.Context) error {
-		_, err := tools.Promote(ctx, stepMax/4, func(string) {})
-		if errors.Is(err, cutover.ErrNoTopics) { // an earlier attempt has succeeded without a response
-			err = nil
-		}
-		return errors.Join(err, to.promotedAt(ctx, ends))
-	}); err != nil {
+	ends, err := o.promote(tools, to, false)
+	if err != nil {
 		return err
 	}
 	source, target, err := o.readBoth(from, to)

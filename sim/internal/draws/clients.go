@@ -70,11 +70,31 @@ func Member(draw *rand.Rand, group string, topics []*workload.Topic) workload.Me
 	}
 }
 
+// Clients returns a Plan.Clients function that draws a set of clients, and adds more.
+func Clients(draw *rand.Rand, set func(*rand.Rand, []*workload.Topic) []workload.Actor, more ...workload.Actor) func([]*workload.Topic) []workload.Actor {
+	return func(topics []*workload.Topic) []workload.Actor { return append(set(draw, topics), more...) }
+}
+
+// Writer draws one idempotent producer.
+func Writer(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+	return []workload.Actor{IdempotentProducer(draw, topics)}
+}
+
+// SlowWriter draws one producer with little traffic, for scenarios that need the topics only for a history.
+func SlowWriter(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+	producer := IdempotentProducer(draw, topics)
+	producer.Every, producer.ValueBytes = time.Second, 16
+	return []workload.Actor{producer}
+}
+
+// WritersAndReader draws both kinds of producers and a consumer.
+func WritersAndReader(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+	return []workload.Actor{IdempotentProducer(draw, topics), PlainProducer(draw, topics), Consumer(draw, topics)}
+}
+
 // ClusterClients draws the usual clients of a cluster.
 func ClusterClients(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
-	return []workload.Actor{
-		IdempotentProducer(draw, topics), PlainProducer(draw, topics), Consumer(draw, topics), SessionConsumer(draw, topics), Member(draw, "g", topics),
-	}
+	return append(WritersAndReader(draw, topics), SessionConsumer(draw, topics), Member(draw, "g", topics))
 }
 
 // SecondAdmin returns a copy of an admin client that uses different topic names.

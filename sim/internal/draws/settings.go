@@ -1,6 +1,7 @@
 package draws
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strconv"
 	"time"
@@ -53,4 +54,11 @@ func tuning(draw *rand.Rand) broker.Tuning {
 // between a write and its sync.
 func SyncTime(draw *rand.Rand) time.Duration {
 	return OneOf(draw, 0, 300*time.Microsecond, 2*time.Millisecond, 10*time.Millisecond)
+}
+
+// Configure adds a property to all nodes.
+func Configure(nodes []world.NodeConfig, name string, value any) {
+	for i := range nodes {
+		nodes[i].Own = append(nodes[i].Own, config.Property{Name: name, Value: fmt.Sprint(value)})
+	}
 }

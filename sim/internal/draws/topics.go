@@ -9,8 +9,10 @@ import (
 )
 
 // SyncedTopics draws n topics with unlimited retention and durability sync.
-func SyncedTopics(draw *rand.Rand, n int) []workload.TopicSpec {
-	specs := Topics(draw, n)
+func SyncedTopics(draw *rand.Rand, n int) []workload.TopicSpec { return Synced(Topics(draw, n)) }
+
+// Synced gives topics the durability sync.
+func Synced(specs []workload.TopicSpec) []workload.TopicSpec {
 	for i := range specs {
 		specs[i].Durability = history.DurabilitySync
 	}

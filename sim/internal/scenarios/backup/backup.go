@@ -67,23 +67,13 @@ func BackUp(g *harness.Generator) *drill.Driller {
 
 // StartDrills starts a driller and its ledger. The returned function stops them and reports their results.
 func StartDrills(s *harness.Stage, d *drill.Driller) (finish func()) {
-	for _, n := range s.World.Nodes() {
-		d.Ledger.Seeds = append(d.Ledger.Seeds, n.Address())
-	}
+	d.Ledger.Seeds = harness.Seeds(s)
 	_, tuning := s.World.Nodes()[0].InForce()
 	d.ProducerEpochLast = tuning.ProducerEpochLast
 	hosts := []*world.Host{s.World.AddHost("ledger", d.Ledger.Run), s.World.AddHost("drills", d.Run)}
-	for _, h := range hosts {
-		if err := h.Start(); err != nil {
-			panic(err)
-		}
-	}
+	harness.StartHosts(hosts...)
 	return func() {
-		for _, h := range hosts {
-			if err := h.Stop(harness.DrillEndMax); err != nil {
-				s.World.Trace(h.Name, err.Error())
-			}
-		}
+		harness.StopHosts(s, harness.DrillEndMax, hosts...)
 		s.World.Trace("run", fmt.Sprintf("%d restore points were restored correctly", d.Passed))
 		s.Leave(history.Leftover{What: "wrong restore points (see the lane drills)", Count: d.Failed})
 		s.Leave(history.Leftover{What: "objects that were written with different contents", Count: int64(len(d.Store.Bucket.Rewritten()))})

@@ -28,16 +28,10 @@ func ControllerDecisions() harness.Scenario {
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.Plan{
 				Nodes: draws.Shape{Nodes: 1, Voters: 1}.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 1, 1), Script: runModels, ModelOnly: true,
-				Clients: func(topics []*workload.Topic) []workload.Actor { return slowProducer(d, topics) },
+				Clients: draws.Clients(d.Rand, draws.SlowWriter),
 			}
 		},
 	}
-}
-
-func slowProducer(d *harness.Draw, topics []*workload.Topic) []workload.Actor {
-	producer := draws.IdempotentProducer(d.Rand, topics)
-	producer.Every, producer.ValueBytes = time.Second, 16
-	return []workload.Actor{producer}
 }
 
 func runModels(s *harness.Stage) {
@@ -67,7 +61,7 @@ func QuorumChanges() harness.Scenario {
 				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
 					admin := workload.Admin{Topics: topics, Every: 100 * time.Millisecond, Timeout: draws.ClientTimeout, Configs: true}
-					return append(slowProducer(d, topics), admin, draws.MetadataReader(draws.ThreeNodes.Voters))
+					return append(draws.SlowWriter(d.Rand, topics), admin, draws.MetadataReader(draws.ThreeNodes.Voters))
 				},
 				Unrecorded: func([]*workload.Topic) []workload.Actor { return []workload.Actor{probe} },
 				Script:     func(s *harness.Stage) { changeVoters(s, probe.Controllers) },
@@ -88,7 +82,7 @@ func changeVoters(s *harness.Stage, controllers []workload.Controller) {
 		case 0, 1:
 			s.DisruptSoon(active)
 		case 2:
-			removeNeededVoter(s, v, slices.DeleteFunc(nodes, func(n *world.Node) bool { return n == active }))
+			removeNeededVoter(s, v, without(nodes, active))
 		default:
 			for _, n := range nodes[:1+s.Rand.IntN(len(nodes))] {
 				v.Remove(n.ID)

@@ -36,7 +36,7 @@ func interruptElection(s *harness.Stage) {
 	if missed == nil {
 		return
 	}
-	others := slices.DeleteFunc(slices.Clone(s.World.Nodes()), func(n *world.Node) bool { return n == missed })
+	others := without(s.World.Nodes(), missed)
 	defer s.Keep(others)()
 	defer s.Link(others[0], others[1], slow)()
 	defer s.Link(others[1], others[0], slow)()

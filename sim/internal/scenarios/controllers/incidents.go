@@ -1,6 +1,8 @@
 package controllers
 
 import (
+	"slices"
+
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/workload"
@@ -21,13 +23,9 @@ func VoterLosesPower() harness.Scenario {
 				s.World.Trace("inject", "voter-loses-power: "+missed.Host+" misses an election")
 				s.World.Fabric.Isolate(missed.Host)
 				s.SleepAbout(harness.UntilFenced)
-				elected, voted := s.Controller(), (*world.Node)(nil)
-				for _, n := range s.World.Nodes() {
-					if n != missed && n != elected {
-						voted = n
-					}
-				}
-				if elected != missed {
+				if elected := s.Controller(); elected != missed {
+					rest := without(s.World.Nodes(), missed, elected)
+					voted := rest[len(rest)-1]
 					victim, other := voted, elected
 					if s.Rand.IntN(2) == 0 {
 						victim, other = elected, voted
@@ -71,12 +69,7 @@ func figureEight(s *harness.Stage) {
 	defer s.HealAll()
 	first := s.Controller()
 	s.World.Trace("inject", "older-entry-is-replaced: "+first.Host)
-	var others []*world.Node
-	for _, n := range s.World.Nodes() {
-		if n != first {
-			others = append(others, n)
-		}
-	}
+	others := without(s.World.Nodes(), first)
 	a, b := others[0], others[1]
 	undo := []func(){s.Link(a, b, slow), s.Link(b, a, slow), s.Link(first, a, slow), s.Link(first, b, slow)}
 	defer func() {
@@ -122,4 +115,9 @@ func raftEnd(n *world.Node) (index int64, term int32) {
 		}
 	}
 	return index, term
+}
+
+// without returns the nodes that are not excluded.
+func without(nodes []*world.Node, excluded ...*world.Node) []*world.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *world.Node) bool { return slices.Contains(excluded, n) })
 }

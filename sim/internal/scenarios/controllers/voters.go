@@ -21,10 +21,8 @@ func VoterWiped() harness.Scenario {
 			return harness.Plan{
 				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: topics, Net: draws.LAN(d.Rand), Faults: d.Swarm("net-delay", "disk-slow"),
 				CopiesLostMax: 1,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return append(draws.ClusterClients(d.Rand, topics), draws.MetadataReader(draws.ThreeNodes.Voters))
-				},
-				Script: wipeVoters,
+				Clients:       draws.Clients(d.Rand, draws.ClusterClients, draws.MetadataReader(draws.ThreeNodes.Voters)),
+				Script:        wipeVoters,
 			}
 		},
 	}

@@ -76,9 +76,7 @@ func (c *combination) addMirroring() {
 		for s.Next(s.Between(2*time.Second, 15*time.Second)) {
 			mirror.Kill()
 			s.World.Sleep(s.Between(0, switchMax), s.Stop)
-			if err := mirror.Start(); err != nil {
-				panic(err)
-			}
+			harness.StartHosts(mirror)
 		}
 	})
 	c.AddCheck(func() []history.Leftover {

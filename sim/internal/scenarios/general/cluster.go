@@ -3,7 +3,6 @@ package general
 import (
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
 )
 
 // Cluster runs three combined nodes with process, network and clock faults.
@@ -16,7 +15,7 @@ func Cluster() harness.Scenario {
 			return harness.Plan{
 				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1+d.Rand.IntN(2), 3, draws.OneOf(d.Rand, 2, 2, 1)),
 				Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: draws.ClusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor { return draws.ClusterClients(d.Rand, topics) },
+				Clients: draws.Clients(d.Rand, draws.ClusterClients),
 			}
 		},
 	}

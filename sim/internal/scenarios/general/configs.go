@@ -20,12 +20,10 @@ func TopicConfigChanges() harness.Scenario {
 				Nodes: draws.OneNode(d.Rand), Topics: draws.Topics(d.Rand, 2), Net: draws.AnyNet(d.Rand), Resettle: draws.Settings,
 				Faults: d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:])...),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{
-						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics),
+					return append(draws.WritersAndReader(d.Rand, topics),
 						workload.Admin{Topics: topics, Every: draws.Pace(d.Rand), Timeout: draws.ClientTimeout, Configs: true},
 						workload.Setting{Topic: topics[0], Every: draws.Pace(d.Rand), Timeout: draws.ClientTimeout},
-						workload.Setting{Topic: topics[0], Every: draws.Pace(d.Rand), Timeout: draws.ClientTimeout},
-					}
+						workload.Setting{Topic: topics[0], Every: draws.Pace(d.Rand), Timeout: draws.ClientTimeout})
 				},
 			}
 		},

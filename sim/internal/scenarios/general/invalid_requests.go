@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -20,12 +19,8 @@ func Blunders() harness.Scenario {
 		Plan: func(d *harness.Draw) harness.Plan {
 			nodes := draws.ThreeNodes.NodeConfigs(d.Rand)
 			resettle := draws.Coordinated(d.Rand, nodes)
-			for i := range nodes {
-				nodes[i].Own = append(nodes[i].Own,
-					config.Property{Name: "auto.create.topics.enable", Value: "false"},
-					config.Property{Name: "share.coordinator.state.topic.num.partitions", Value: "1"},
-				)
-			}
+			draws.Configure(nodes, "auto.create.topics.enable", false)
+			draws.Configure(nodes, "share.coordinator.state.topic.num.partitions", 1)
 			topics := draws.ReplicatedTopics(d.Rand, 2, 3, 2)
 			topics[1] = workload.TopicSpec{
 				Name: rejections.Topic, Partitions: rejections.Partitions, Durability: topics[0].Durability, RetentionMs: -1, RetentionBytes: -1, Replicas: 3, MinInsync: 2,

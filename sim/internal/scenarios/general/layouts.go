@@ -70,11 +70,9 @@ func ReplicasMove() harness.Scenario {
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.Plan{
 				Nodes: draws.FiveNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 2, 3, 0), Net: draws.LAN(d.Rand), Resettle: draws.ClusterSettings,
-				Faults: d.Swarm("kill", "power", "stop", "pause", "kill-at", "net-delay", "net-partition", "net-isolated", "disk-slow", "disk-hang"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return append(draws.ClusterClients(d.Rand, topics), draws.MetadataReader(draws.FiveNodes.Voters))
-				},
-				Script: moveReplicas,
+				Faults:  d.Swarm("kill", "power", "stop", "pause", "kill-at", "net-delay", "net-partition", "net-isolated", "disk-slow", "disk-hang"),
+				Clients: draws.Clients(d.Rand, draws.ClusterClients, draws.MetadataReader(draws.FiveNodes.Voters)),
+				Script:  moveReplicas,
 			}
 		},
 	}

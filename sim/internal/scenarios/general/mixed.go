@@ -8,7 +8,6 @@ import (
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/records"
 	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
 )
 
 // Mixed produces and consumes with random settings and all faults.
@@ -18,11 +17,11 @@ func Mixed() harness.Scenario {
 		About: "producers and consumers on one node, with random settings and faults",
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.Plan{
-				Nodes:    []world.NodeConfig{{ID: 1, Settings: draws.Settings(d.Rand)}},
+				Nodes:    draws.OneNode(d.Rand),
 				Topics:   draws.Topics(d.Rand, 1+d.Rand.IntN(3)),
 				Faults:   fault.Draw(d.Streams.Stream("faults"), fault.All(), false),
 				Resettle: draws.Settings,
-				Net:      draws.Net{Delay: time.Duration(d.Rand.IntN(2000)) * time.Microsecond, Jitter: time.Duration(1+d.Rand.IntN(3000)) * time.Microsecond},
+				Net:      draws.AnyNet(d.Rand),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
 					parts := 0
 					for _, t := range topics {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -22,9 +21,7 @@ func ReconfigureAndReassign() harness.Scenario {
 			if racks > 0 {
 				draws.Racked(nodes, racks)
 			}
-			for i := range nodes {
-				nodes[i].Own = append(nodes[i].Own, config.Property{Name: "log.retention.check.interval.ms", Value: check})
-			}
+			draws.Configure(nodes, "log.retention.check.interval.ms", check)
 			return harness.Plan{
 				Nodes: nodes, Topics: draws.ReplicatedTopics(d.Rand, 2, 3, 2), Net: draws.LAN(d.Rand),
 				Faults: d.Swarm("kill", "power", "stop", "pause", "kill-at", "net-delay", "net-partition", "net-isolated", "disk-slow"),

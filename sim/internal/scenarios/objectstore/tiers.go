@@ -85,11 +85,9 @@ func Tiered() harness.Scenario {
 			}
 			AddStore(g)
 			g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
-				return []workload.Actor{
-					draws.IdempotentProducer(draw, topics), draws.PlainProducer(draw, topics), draws.Consumer(draw, topics), Rereader(draw, topics),
+				return append(draws.WritersAndReader(draw, topics), Rereader(draw, topics),
 					workload.Admin{Topics: topics[2:3], Every: 400 * time.Millisecond, Timeout: draws.ClientTimeout, DeleteRecords: true},
-					workload.Admin{Every: draws.PaceLeast / 2, Timeout: draws.ClientTimeout, Churn: churn, Steps: 60},
-				}
+					workload.Admin{Every: draws.PaceLeast / 2, Timeout: draws.ClientTimeout, Churn: churn, Steps: 60})
 			})
 		}),
 	}

@@ -39,31 +39,25 @@ func IDExpiry() harness.Scenario {
 				output := &draws.Compacted(d.Rand, topics[1:])[0]
 				output.Tombstones, output.TombstonesMs = 0, draws.OneOf[int64](d.Rand, 0, 2000)
 			}
+			g := harness.Generator{Draw: d, Plan: harness.Plan{Nodes: nodes, Topics: topics, Resettle: resettle, IDExpiration: expiration}}
 			properties := expiryProperties(d.Rand, expiration)
 			for i := range nodes {
-				nodes[i].Own, nodes[i].Settings.Tuning.ProducerCheck = append(nodes[i].Own, properties...), producerCheck
+				nodes[i].Own = append(nodes[i].Own, properties...)
 			}
-			faults := d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:], draws.ClockFaults[:], []string{"disk-slow"})...)
-			if d.Rand.IntN(2) == 0 { // only the script and aimed faults cause failovers, so that clients get more work done
-				faults.Faults = d.Swarm("net-delay", "net-lost-replies", "disk-slow").With(draws.Faults("net-resets")...).Faults
-			}
+			g.Tune(func(set *world.Settings) { set.Tuning.ProducerCheck = producerCheck })
+			g.Faults = d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:], draws.ClockFaults[:], []string{"disk-slow"})...)
+			g.FewFaults("net-resets")
+			g.Net = draws.LAN(d.Rand)
 			endings := make(chan workload.Ending)
-			return WithIdleLoads(d, harness.Plan{
-				Nodes: nodes, Topics: topics, Net: draws.LAN(d.Rand), Faults: faults, IDExpiration: expiration,
-				Resettle: func(draw *rand.Rand) world.Settings {
-					set := resettle(draw)
-					set.Tuning.ProducerCheck = producerCheck
-					return set
-				},
-				Clients: func(topics []*workload.Topic) []workload.Actor { return expiryClients(d.Rand, topics, endings) },
-				Unrecorded: func([]*workload.Topic) []workload.Actor {
-					if d.Rand.IntN(3) == 0 {
-						return nil
-					}
-					return []workload.Actor{unrecorded.LongIDs{Timeout: draws.ClientTimeout}}
-				},
-				Script: func(s *harness.Stage) { DisruptEndings(s, endings) },
-			})
+			g.Clients = func(topics []*workload.Topic) []workload.Actor { return expiryClients(d.Rand, topics, endings) }
+			g.Unrecorded = func([]*workload.Topic) []workload.Actor {
+				if d.Rand.IntN(3) == 0 {
+					return nil
+				}
+				return []workload.Actor{unrecorded.LongIDs{Timeout: draws.ClientTimeout}}
+			}
+			g.Script = func(s *harness.Stage) { DisruptEndings(s, endings) }
+			return WithIdleLoads(d, g.Plan)
 		},
 	}
 }

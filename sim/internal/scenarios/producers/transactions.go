@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
@@ -119,8 +118,6 @@ func probingClients(draw *rand.Rand, outputs []*workload.Topic) (clients []workl
 // Probed is like coordinated, but also permits the transaction timeout of a unrecorded.Prober.
 func Probed(draw *rand.Rand, nodes []world.NodeConfig) func(*rand.Rand) world.Settings {
 	resettle := draws.Coordinated(draw, nodes)
-	for i := range nodes {
-		nodes[i].Own = append(nodes[i].Own, config.Property{Name: "transaction.max.timeout.ms", Value: "1800000"})
-	}
+	draws.Configure(nodes, "transaction.max.timeout.ms", "1800000")
 	return resettle
 }

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/clock/simclock"
-	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -47,9 +45,7 @@ func PowerLossAll() harness.Scenario {
 					s.StartAll()
 				})
 			})
-			for i := range p.Topics {
-				p.Topics[i].Durability = history.DurabilitySync
-			}
+			draws.Synced(p.Topics)
 			p.Faults = d.Swarm("disk-slow", "disk-hang", "kill-recovery", "kill-at")
 			return p
 		},
@@ -61,27 +57,23 @@ func PauseLeader() harness.Scenario {
 	return harness.Scenario{
 		Name:  "pause-leader",
 		About: "the leader's process is paused and resumes with a stale view: its stale actions have no effect",
-		Plan: func(d *harness.Draw) harness.Plan {
-			return harness.CalmCluster(d, func(s *harness.Stage) {
-				s.Repeat(func() {
-					n := s.Leader(s.Topics[0], 0)
-					s.World.Trace("inject", "pause-leader: "+n.Host)
-					long := s.Rand.IntN(2) == 0
-					if long {
-						s.Available(s.Topics[0], 0, n.Host+" was paused", harness.AvailableMax)
-					}
-					if !n.Pause() {
-						return
-					}
-					if long {
-						s.Apart()
-					} else {
-						s.World.Sleep(s.Between(100*time.Millisecond, time.Second), s.Stop)
-					}
-					n.Resume()
-				})
-			})
-		},
+		Plan: calmScenes(func(s *harness.Stage) {
+			n := s.Leader(s.Topics[0], 0)
+			s.World.Trace("inject", "pause-leader: "+n.Host)
+			long := s.Rand.IntN(2) == 0
+			if long {
+				s.Available(s.Topics[0], 0, n.Host+" was paused", harness.AvailableMax)
+			}
+			if !n.Pause() {
+				return
+			}
+			if long {
+				s.Apart()
+			} else {
+				s.World.Sleep(s.Between(100*time.Millisecond, time.Second), s.Stop)
+			}
+			n.Resume()
+		}),
 	}
 }
 
@@ -124,10 +116,7 @@ func keepAWeek(p *harness.Plan) {
 	for i := range p.Topics {
 		p.Topics[i].RetentionMs = week.Milliseconds()
 	}
-	for i := range p.Nodes {
-		p.Nodes[i].Own = append(p.Nodes[i].Own,
-			config.Property{Name: "log.retention.check.interval.ms", Value: "100"})
-	}
+	draws.Configure(p.Nodes, "log.retention.check.interval.ms", "100")
 }
 
 // TopicDeletion creates and deletes replicated topics while nodes fail.

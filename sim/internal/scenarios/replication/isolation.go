@@ -16,11 +16,8 @@ func BareMajority() harness.Scenario {
 		About:   "with five nodes and five replicas, the leader and one other node are temporarily offline: the remaining three continue, even if some of them lagged",
 		Resumes: harness.ResumesSoon, Strikes: harness.FirstFaultBy,
 		Plan: func(d *harness.Draw) harness.Plan {
-			topics := draws.ReplicatedTopics(d.Rand, 2, 5, 3)
+			topics := draws.Synced(draws.ReplicatedTopics(d.Rand, 2, 5, 3))
 			topics[0].Partitions = 1
-			for i := range topics {
-				topics[i].Durability = history.DurabilitySync
-			}
 			return harness.Plan{
 				Nodes: draws.Shape{Nodes: 5, Voters: 5, Groups: 5}.NodeConfigs(d.Rand), Topics: topics, Net: draws.LAN(d.Rand),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
@@ -54,22 +51,25 @@ func LeaderIsolated() harness.Scenario {
 		Name:    "leader-isolated",
 		About:   "the leader is isolated from all hosts or only from the other nodes: another replica soon takes over, and no acknowledged record is lost",
 		Resumes: harness.ResumesSoon, Strikes: harness.FirstFaultBy,
-		Plan: func(d *harness.Draw) harness.Plan {
-			return harness.CalmCluster(d, func(s *harness.Stage) {
-				s.Repeat(func() {
-					leader := s.Leader(s.Topics[0], 0)
-					s.World.Trace("inject", "leader-isolated: "+leader.Host)
-					s.Available(s.Topics[0], 0, leader.Host+", the leader, was cut off", harness.AvailableMax)
-					if s.Rand.IntN(2) == 0 {
-						s.World.Fabric.Isolate(leader.Host)
-						s.Apart()
-						s.World.Fabric.Rejoin(leader.Host)
-						return
-					}
-					cutOff(s, leader)
-				})
-			})
-		},
+		Plan: calmScenes(func(s *harness.Stage) {
+			leader := s.Leader(s.Topics[0], 0)
+			s.World.Trace("inject", "leader-isolated: "+leader.Host)
+			s.Available(s.Topics[0], 0, leader.Host+", the leader, was cut off", harness.AvailableMax)
+			if s.Rand.IntN(2) == 0 {
+				s.World.Fabric.Isolate(leader.Host)
+				s.Apart()
+				s.World.Fabric.Rejoin(leader.Host)
+				return
+			}
+			cutOff(s, leader)
+		}),
+	}
+}
+
+// calmScenes returns a Scenario.Plan that plays a scene repeatedly on a CalmCluster.
+func calmScenes(scene func(*harness.Stage)) func(*harness.Draw) harness.Plan {
+	return func(d *harness.Draw) harness.Plan {
+		return harness.CalmCluster(d, func(s *harness.Stage) { s.Repeat(func() { scene(s) }) })
 	}
 }
 
@@ -117,31 +117,27 @@ func OneWayPartitions() harness.Scenario {
 	return harness.Scenario{
 		Name:  "one-way-partitions",
 		About: "links between nodes are blocked in one direction: leaders and controllers can send but not receive",
-		Plan: func(d *harness.Draw) harness.Plan {
-			return harness.CalmCluster(d, func(s *harness.Stage) {
-				s.Repeat(func() {
-					nodes := s.World.Nodes()
-					from := nodes[s.Rand.IntN(len(nodes))]
-					to := s.Others(from)
-					if s.Rand.IntN(2) == 0 {
-						to = to[:1]
-					}
-					s.World.Trace("inject", "one-way-partitions: "+from.Host)
-					back := s.Rand.IntN(2) == 0
-					for _, other := range to {
-						if back {
-							s.World.Fabric.PartitionOneWay(other, from.Host)
-						} else {
-							s.World.Fabric.PartitionOneWay(from.Host, other)
-						}
-					}
-					s.Apart()
-					for _, other := range to {
-						s.World.Fabric.Heal(from.Host, other)
-					}
-				})
-			})
-		},
+		Plan: calmScenes(func(s *harness.Stage) {
+			nodes := s.World.Nodes()
+			from := nodes[s.Rand.IntN(len(nodes))]
+			to := s.Others(from)
+			if s.Rand.IntN(2) == 0 {
+				to = to[:1]
+			}
+			s.World.Trace("inject", "one-way-partitions: "+from.Host)
+			back := s.Rand.IntN(2) == 0
+			for _, other := range to {
+				if back {
+					s.World.Fabric.PartitionOneWay(other, from.Host)
+				} else {
+					s.World.Fabric.PartitionOneWay(from.Host, other)
+				}
+			}
+			s.Apart()
+			for _, other := range to {
+				s.World.Fabric.Heal(from.Host, other)
+			}
+		}),
 	}
 }
 
@@ -154,30 +150,26 @@ func SlowFollower() harness.Scenario {
 		Name:    "slow-follower",
 		About:   "one follower is partitioned from its leader, but both reach the controller: the leader removes it from the ISR after the lag limit",
 		Resumes: harness.ResumesAfterLag,
-		Plan: func(d *harness.Draw) harness.Plan {
-			return harness.CalmCluster(d, func(s *harness.Stage) {
-				s.Repeat(func() {
-					leader := s.Leader(s.Topics[0], 0)
-					if leader == s.Controller() {
-						return // the follower would lose the controller, too
-					}
-					others := s.Others(leader)
-					follower := others[s.Rand.IntN(len(others))]
-					if follower == s.Controller().Host {
-						return
-					}
-					s.World.Trace("inject", "slow-follower: "+leader.Host+" "+follower)
-					s.Available(s.Topics[0], 0, follower+" was cut off from "+leader.Host+", the leader", harness.LaggingMax)
-					if s.Rand.IntN(2) == 0 {
-						s.World.Fabric.Partition(leader.Host, follower)
-					} else { // probes pass, so the controller does not know that the link is broken
-						defer s.Injector.Site("script", leader).Link(leader.Host, follower, func(l *simnet.Link) { l.WriteBytesMax = packetBytes })()
-						s.World.Fabric.HalfOpen(leader.Host, follower)
-					}
-					s.World.Sleep(s.Between(harness.LaggingMax, 2*harness.LaggingMax), s.Stop)
-					s.World.Fabric.Heal(leader.Host, follower)
-				})
-			})
-		},
+		Plan: calmScenes(func(s *harness.Stage) {
+			leader := s.Leader(s.Topics[0], 0)
+			if leader == s.Controller() {
+				return // the follower would lose the controller, too
+			}
+			others := s.Others(leader)
+			follower := others[s.Rand.IntN(len(others))]
+			if follower == s.Controller().Host {
+				return
+			}
+			s.World.Trace("inject", "slow-follower: "+leader.Host+" "+follower)
+			s.Available(s.Topics[0], 0, follower+" was cut off from "+leader.Host+", the leader", harness.LaggingMax)
+			if s.Rand.IntN(2) == 0 {
+				s.World.Fabric.Partition(leader.Host, follower)
+			} else { // probes pass, so the controller does not know that the link is broken
+				defer s.Injector.Site("script", leader).Link(leader.Host, follower, func(l *simnet.Link) { l.WriteBytesMax = packetBytes })()
+				s.World.Fabric.HalfOpen(leader.Host, follower)
+			}
+			s.World.Sleep(s.Between(harness.LaggingMax, 2*harness.LaggingMax), s.Stop)
+			s.World.Fabric.Heal(leader.Host, follower)
+		}),
 	}
 }

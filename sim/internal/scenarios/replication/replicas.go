@@ -5,7 +5,6 @@ import (
 
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
 )
 
 // uncleanly returns a scenario in which the last ISR member fails while a replica outside the ISR
@@ -20,7 +19,7 @@ func uncleanly(name, about string, allowed bool) harness.Scenario {
 			}
 			return harness.Plan{
 				Nodes: draws.FourNodes.NodeConfigs(d.Rand), Topics: topics, Net: draws.LAN(d.Rand), Faults: d.Swarm("net-delay", "disk-slow"), Diverges: allowed,
-				Clients: func(topics []*workload.Topic) []workload.Actor { return draws.ClusterClients(d.Rand, topics) },
+				Clients: draws.Clients(d.Rand, draws.ClusterClients),
 				Script:  func(s *harness.Stage) { s.Repeat(func() { leaveBehind(s) }) },
 			}
 		},

@@ -16,9 +16,11 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -68,9 +70,8 @@ func loginListener(id int32) []config.Property {
 
 // changeACLs runs a client that changes users and ACLs until the run is over.
 func changeACLs(s *harness.Stage, pause time.Duration) {
-	r := &aclChanger{pause: pause, world: s.World, image: s.Image, nodes: map[string]int32{}, fenced: map[string]fencing{}}
+	r := &aclChanger{open: harness.Seeds(s), pause: pause, world: s.World, image: s.Image, nodes: map[string]int32{}, fenced: map[string]fencing{}}
 	for _, n := range s.World.Nodes() {
-		r.open = append(r.open, n.Address())
 		at := fmt.Sprintf("%s:%d", n.Host, loginPort)
 		r.closed, r.nodes[at] = append(r.closed, at), n.ID
 	}
@@ -119,10 +120,7 @@ const (
 
 func (r *aclChanger) run(ctx context.Context, on world.Seams) error {
 	r.on, r.denied = on, map[string]bool{}
-	client, err := r.client(r.open)
-	if err != nil {
-		return err
-	}
+	client := r.client(r.open)
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	r.until(ctx, func(ctx context.Context) error {
@@ -136,7 +134,8 @@ func (r *aclChanger) run(ctx context.Context, on world.Seams) error {
 		r.round(ctx, admin, fmt.Sprint("r", n))
 		on.Clock.Sleep(r.pause, ctx.Done())
 	}
-	return r.readAll(admin)
+	r.readAll(admin)
+	return nil
 }
 
 // round gives a new user a password and ACLs, and then removes both. A retried request may still be
@@ -204,13 +203,10 @@ func (r *aclChanger) forbid(ctx context.Context, admin *kadm.Client, rule *kadm.
 // why gives the reason. A write without a response is not checked, because it may arrive when the
 // user is authorized.
 func (r *aclChanger) write(ctx context.Context, user, why string) {
-	client, err := r.client(r.closed, kgo.SASL(password(user)), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.RecordDeliveryTimeout(ruledWait))
-	if err != nil {
-		return
-	}
+	client := r.client(r.closed, kgo.SASL(password(user)), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.RecordDeliveryTimeout(ruledWait))
 	defer client.Close()
 	value := user + " " + why
-	err = client.ProduceSync(ctx, &kgo.Record{Topic: guarded, Value: []byte(value)}).FirstErr()
+	err := client.ProduceSync(ctx, &kgo.Record{Topic: guarded, Value: []byte(value)}).FirstErr()
 	switch {
 	case why != "" && (err == nil && !r.stale || errors.Is(err, kerr.TopicAuthorizationFailed)):
 		r.denied[value] = true
@@ -221,17 +217,10 @@ func (r *aclChanger) write(ctx context.Context, user, why string) {
 }
 
 // readAll searches the log for writes that were denied.
-func (r *aclChanger) readAll(admin *kadm.Client) error {
-	ctx, cancel := context.WithCancel(r.on.Life)
+func (r *aclChanger) readAll(admin *kadm.Client) {
+	ctx, cancel := timeout.Context(r.on.Life, r.on.Clock, readWait)
 	defer cancel()
-	go func() {
-		r.on.Clock.Sleep(readWait, ctx.Done())
-		cancel()
-	}()
-	client, err := r.client(r.open, kgo.ConsumeTopics(guarded), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	if err != nil {
-		return err
-	}
+	client := r.client(r.open, kgo.ConsumeTopics(guarded), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer client.Close()
 	end := int64(-1)
 	r.until(ctx, func(ctx context.Context) error {
@@ -251,7 +240,6 @@ func (r *aclChanger) readAll(admin *kadm.Client) error {
 			}
 		})
 	}
-	return nil
 }
 
 // until retries a change until it is acknowledged, and reports whether the first attempt succeeded.
@@ -302,16 +290,9 @@ func (r *aclChanger) compare(user, at, got, want string) {
 
 // access returns a user's access on one node, or "" if the node does not respond.
 func (r *aclChanger) access(ctx context.Context, as sasl.Mechanism, name, at string) string {
-	client, err := r.client([]string{at}, kgo.SASL(as))
-	if err != nil {
-		return ""
-	}
+	client := r.client([]string{at}, kgo.SASL(as))
 	defer client.Close()
-	req := kmsg.NewPtrMetadataRequest()
-	topic := kmsg.NewMetadataRequestTopic()
-	topic.Topic = kmsg.StringPtr(name)
-	req.Topics = append(req.Topics, topic)
-	resp, err := client.SeedBrokers()[0].Request(ctx, req)
+	resp, err := client.SeedBrokers()[0].Request(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}})
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed), err != nil && strings.Contains(err.Error(), kerr.SaslAuthenticationFailed.Message):
 		return "unknown"
@@ -323,7 +304,7 @@ func (r *aclChanger) access(ctx context.Context, as sasl.Mechanism, name, at str
 	return "allowed"
 }
 
-func (r *aclChanger) client(seeds []string, more ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(more, kgo.SeedBrokers(seeds...), kgo.Dialer(r.on.Net.Dial), kgo.WithContext(r.on.Life),
+func (r *aclChanger) client(seeds []string, more ...kgo.Opt) *kgo.Client {
+	return hosted.Client(r.on, seeds, append(more,
 		kgo.RequestRetries(0), kgo.RetryTimeout(ruledWait), kgo.RequestTimeoutOverhead(ruledWait), kgo.MetadataMinAge(100*time.Millisecond))...)
 }

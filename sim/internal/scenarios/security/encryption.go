@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/protocol/encryption"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/internal/scenarios/general"
 	"github.com/moldau/moldau/sim/internal/scenarios/groups"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
@@ -87,14 +88,11 @@ func (o *KeyOperator) script(s *harness.Stage) {
 	harness.StopHosts(s, 2*time.Minute, desk)
 }
 
-func (o *KeyOperator) run(ctx context.Context, on world.Seams) (err error) {
+func (o *KeyOperator) run(ctx context.Context, on world.Seams) error {
 	o.on = on
-	o.client, err = kgo.NewClient(kgo.SeedBrokers(o.seeds...), kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life),
+	o.client = hosted.Client(on, o.seeds,
 		kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.RecordDeliveryTimeout(ruledWait), kgo.RequestTimeoutOverhead(ruledWait), kgo.RequestRetries(1),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(100*time.Millisecond))
-	if err != nil {
-		return err
-	}
 	defer o.client.Close()
 	for on.Clock.Sleep(time.Duration(200+o.rand.IntN(2000))*time.Millisecond, ctx.Done()) {
 		brokers, err := admin.NewClient(o.client, ruledWait).KeyBrokers(ctx)

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -28,10 +28,8 @@ func Tenants() harness.Scenario {
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.Plan{
 				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm("kill", "kill-at", "stop", "power"), Resettle: draws.ClusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
-				},
-				Script: exceedLimits,
+				Clients: draws.Clients(d.Rand, draws.Writer),
+				Script:  exceedLimits,
 			}
 		},
 	}
@@ -48,8 +46,7 @@ const (
 )
 
 func exceedLimits(s *harness.Stage) {
-	g := &greedyTenant{}
-	g.seeds = harness.Seeds(s)
+	g := &greedyTenant{seeds: harness.Seeds(s)}
 	desk := s.World.AddHost("u1", g.run)
 	harness.StartHosts(desk)
 	<-s.Stop
@@ -72,12 +69,9 @@ type greedyTenant struct {
 
 func (g *greedyTenant) run(ctx context.Context, on world.Seams) error {
 	g.on = on
-	client, err := kgo.NewClient(kgo.SeedBrokers(g.seeds...), kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life),
+	client := hosted.Client(on, g.seeds,
 		kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.RecordDeliveryTimeout(ruledWait), kgo.RequestTimeoutOverhead(ruledWait),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(tenantPause))
-	if err != nil {
-		return err
-	}
 	defer client.Close()
 	definition := []kadm.AlterConfig{
 		{Name: tenant.Prefix, Value: kadm.StringPtr("team.")},

@@ -19,10 +19,7 @@ import (
 // token must act as the user on every node once its creation is acknowledged, and on no node once
 // its revocation is.
 func (r *aclChanger) tokenRound(ctx context.Context, user string) {
-	client, err := r.client(r.closed, kgo.SASL(password(user)))
-	if err != nil {
-		return
-	}
+	client := r.client(r.closed, kgo.SASL(password(user)))
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	var token kadm.DelegationToken

@@ -21,7 +21,7 @@ import (
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -45,10 +45,8 @@ func Balancers() harness.Scenario {
 			topics[0].Partitions = 6
 			return harness.Plan{
 				Nodes: nodes, Later: 1, Topics: topics, Net: draws.LAN(d.Rand), Faults: d.Swarm("net-delay", "disk-slow"), Resettle: resettle,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
-				},
-				Script: disruptBalancers,
+				Clients: draws.Clients(d.Rand, draws.Writer),
+				Script:  disruptBalancers,
 			}
 		},
 	}
@@ -93,8 +91,7 @@ func disruptBalancers(s *harness.Stage) {
 }
 
 func runBalancer(ctx context.Context, on world.Seams, seeds []string) error {
-	def := balancer.Service()
-	return runService(ctx, on, &def, slog.NewTextHandler(traced(on.Trace), &slog.HandlerOptions{Level: slog.LevelInfo, ReplaceAttr: untimed}), []properties.Property{
+	return hosted.RunService(ctx, on, balancer.Service(), hosted.Log(on, slog.LevelInfo), []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: fmt.Sprintf("http://:%d", balancerPort)},
 		{Name: "metric.sampling.interval.ms", Value: "2000"}, {Name: "broker.failure.self.healing.threshold.ms", Value: "6000"},
 		{Name: "moldau.balancer.new.broker.delay.ms", Value: "1000"}, {Name: "moldau.balancer.backoff.ms", Value: "5000"},
@@ -108,7 +105,7 @@ type balancerUser struct {
 	seeds, urls []string
 	dead        bool // doomedBroker dies
 	requests    int  // the number of rounds of requests
-	transport   *http.Transport
+	client      *http.Client
 
 	mu        sync.Mutex
 	accepted  []string // task IDs
@@ -117,8 +114,8 @@ type balancerUser struct {
 }
 
 func (u *balancerUser) run(ctx context.Context, on world.Seams) error {
-	u.transport = &http.Transport{DialContext: on.Net.Dial}
-	defer u.transport.CloseIdleConnections()
+	u.client = &http.Client{Transport: &http.Transport{DialContext: on.Net.Dial}, Timeout: longTimeout}
+	defer u.client.CloseIdleConnections()
 	for round := 0; round < u.requests && on.Clock.Sleep(4*time.Second, ctx.Done()); round++ {
 		var all sync.WaitGroup
 		for _, url := range u.urls {
@@ -133,10 +130,7 @@ func (u *balancerUser) run(ctx context.Context, on world.Seams) error {
 		all.Wait()
 	}
 	<-ctx.Done()
-	client, err := kgo.NewClient(kgo.SeedBrokers(u.seeds...), kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life), kgo.MetadataMinAge(250*time.Millisecond))
-	if err != nil {
-		return err
-	}
+	client := hosted.Client(on, u.seeds, kgo.MetadataMinAge(250*time.Millisecond))
 	defer client.Close()
 	for attempt := 0; attempt < 300 && u.unsettled != nil && on.Clock.Sleep(3*time.Second, on.Life.Done()); attempt++ { // a move to the dead broker fails after ten minutes
 		if u.unsettled = u.checkTasks(on); u.unsettled == nil {
@@ -203,17 +197,12 @@ func (u *balancerUser) checkCluster(ctx context.Context, client *kadm.Client) er
 
 // call sends a request, decodes its response into result, and returns the ID of its task.
 func (u *balancerUser) call(on world.Seams, method, url string, result any) (id string, err error) {
-	req, err := http.NewRequestWithContext(on.Life, method, url, nil)
+	resp, body, err := exchange(on.Life, u.client, method, url, "", nil)
 	if err != nil {
 		return "", err
 	}
-	resp, err := (&http.Client{Transport: u.transport, Timeout: longTimeout}).Do(req)
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("%s responded with %s", url, resp.Status)
 	}
-	return resp.Header.Get("User-Task-ID"), json.NewDecoder(resp.Body).Decode(result)
+	return resp.Header.Get("User-Task-ID"), json.Unmarshal(body, result)
 }

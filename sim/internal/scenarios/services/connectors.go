@@ -1,7 +1,6 @@
 package services
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,7 +21,7 @@ import (
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -33,13 +32,7 @@ func Connectors() harness.Scenario {
 		Name: "connectors", Libraries: true,
 		About: "two Connect workers and the brokers are killed, lose power and are paused: sources and sinks skip no record, and with exactly-once they repeat none",
 		Plan: func(d *harness.Draw) harness.Plan {
-			return harness.Plan{
-				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: draws.ClusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
-				},
-				Script: disruptWorkers,
-			}
+			return servicePlan(d, draws.ThreeNodes.NodeConfigs(d.Rand), draws.ClusterSettings, disruptWorkers)
 		},
 	}
 }
@@ -97,12 +90,11 @@ func disruptWorkers(s *harness.Stage) {
 }
 
 func runWorker(ctx context.Context, on world.Seams, all worker.Connectors, seeds []string, exactlyOnce bool) error {
-	def := distributed.Service(all)
 	support := "disabled"
 	if exactlyOnce {
 		support = "enabled"
 	}
-	return runService(ctx, on, &def, slog.DiscardHandler, []properties.Property{
+	return hosted.RunService(ctx, on, distributed.Service(all), slog.DiscardHandler, []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: fmt.Sprintf("http://:%d", workerPort)},
 		{Name: "session.timeout.ms", Value: "6000"}, {Name: "heartbeat.interval.ms", Value: "1000"}, {Name: "rebalance.timeout.ms", Value: "10000"},
 		{Name: "exactly.once.source.support", Value: support}, {Name: "offset.flush.interval.ms", Value: "500"}, {Name: "offset.storage.partitions", Value: "1"}, {Name: "status.storage.partitions", Value: "1"},
@@ -218,9 +210,7 @@ func (r *countReader) run(ctx context.Context, on world.Seams) error {
 		connectors[o.sink] = map[string]string{"connector.class": o.sink, "topics": topics[1:], "tasks.max": "2", "consumer.override.session.timeout.ms": "6000"}
 	}
 	r.picky.configure(connectors[r.picky.sink])
-	if err := createDeadLetterTopic(ctx, on, r.seeds); err != nil {
-		return err
-	}
+	createDeadLetterTopic(ctx, on, r.seeds)
 	for _, name := range sdk.SortedKeys(connectors) {
 		for try := 0; ctx.Err() == nil && !create(ctx, client, r.urls[try%2], name, connectors[name]); try++ {
 			on.Clock.Sleep(500*time.Millisecond, ctx.Done())
@@ -230,22 +220,16 @@ func (r *countReader) run(ctx context.Context, on world.Seams) error {
 		return err
 	}
 	for i := range counters {
-		if err := r.check(on, fmt.Sprint("counted-", i)); err != nil {
-			return err
-		}
+		r.check(on, fmt.Sprint("counted-", i))
 	}
-	lost, err := r.picky.missing(on, r.seeds)
-	r.lostLetters = lost
-	return err
+	r.lostLetters = r.picky.missing(on, r.seeds)
+	return nil
 }
 
 // watch samples the sinks' committed offsets periodically, and once more after the sinks have
 // stopped.
 func (r *countReader) watch(ctx context.Context, on world.Seams) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(r.seeds...), kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life))
-	if err != nil {
-		return err
-	}
+	client := hosted.Client(on, r.seeds)
 	defer client.Close()
 	for on.Clock.Sleep(time.Second, ctx.Done()) {
 		for _, o := range r.sinks {
@@ -268,30 +252,18 @@ func (r *countReader) watch(ctx context.Context, on world.Seams) error {
 
 func create(ctx context.Context, client *http.Client, url, name string, config map[string]string) bool {
 	config["value.converter"], config["restart.delay.max.ms"] = "string", "2000"
-	body, err := json.Marshal(config)
-	if err != nil {
-		return false
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, url+"/connectors/"+name+"/config", bytes.NewReader(body))
-	if err != nil {
-		return false
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := client.Do(req)
-	if err != nil {
-		return false
-	}
-	defer resp.Body.Close()
-	return resp.StatusCode < 300
+	body, _ := json.Marshal(config) // a map of strings has a JSON form
+	resp, _, err := exchange(ctx, client, http.MethodPut, url+"/connectors/"+name+"/config", "application/json", body)
+	return err == nil && resp.StatusCode < 300
 }
 
 // idleTimeout is the time without records after which a topic counts as fully read.
 const idleTimeout = 30 * time.Second
 
 // check reads a topic to its end. No record of its drained source may be missing.
-func (r *countReader) check(on world.Seams, topic string) error {
+func (r *countReader) check(on world.Seams, topic string) {
 	last, seen := int64(0), map[int64]bool{}
-	err := readTopic(on, r.seeds, topic, func(record *kgo.Record) {
+	readTopic(on, r.seeds, topic, idleTimeout, func(record *kgo.Record) bool {
 		n, err := strconv.ParseInt(string(record.Value), 10, 64)
 		switch {
 		case err != nil:
@@ -307,6 +279,7 @@ func (r *countReader) check(on world.Seams, topic string) error {
 		at := sdk.TopicPartition{Topic: topic, Partition: record.Partition}
 		r.records[at] = append(r.records[at], record.Offset)
 		last = max(last, n)
+		return true
 	})
 	due := r.counts.emitted[topic]
 	on.Trace(fmt.Sprintf("%s: the last record is %d, and the source has emitted %d", topic, last, due))
@@ -315,5 +288,4 @@ func (r *countReader) check(on world.Seams, topic string) error {
 			r.skipped++
 		}
 	}
-	return err
 }

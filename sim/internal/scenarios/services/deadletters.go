@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -87,31 +88,29 @@ func (w *pickyWriter) Put(ctx context.Context, records []sdk.Record) error {
 }
 
 // createDeadLetterTopic retries until the topic exists or ctx is canceled.
-func createDeadLetterTopic(ctx context.Context, on world.Seams, seeds []string) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life))
-	if err != nil {
-		return err
-	}
+func createDeadLetterTopic(ctx context.Context, on world.Seams, seeds []string) {
+	client := hosted.Client(on, seeds)
 	defer client.Close()
 	configs := map[string]*string{"max.message.bytes": new(fmt.Sprint(deadLetterBytesMax)), "min.insync.replicas": new("2")}
 	for {
 		_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 3, configs, deadLetterTopic)
 		if err == nil || errors.Is(err, kerr.TopicAlreadyExists) || !on.Clock.Sleep(500*time.Millisecond, ctx.Done()) {
-			return nil
+			return
 		}
 	}
 }
 
 // missing returns the number of rejected records that were committed but are not in the dead letter
 // topic.
-func (o *pickySystem) missing(on world.Seams, seeds []string) (count int64, err error) {
+func (o *pickySystem) missing(on world.Seams, seeds []string) (count int64) {
 	letters := map[string]bool{}
-	err = readTopic(on, seeds, deadLetterTopic, func(r *kgo.Record) {
+	readTopic(on, seeds, deadLetterTopic, idleTimeout, func(r *kgo.Record) bool {
 		headers := map[string]string{}
 		for _, h := range r.Headers {
 			headers[strings.TrimPrefix(h.Key, "__connect.errors.")] = string(h.Value)
 		}
 		letters[headers["topic"]+" "+headers["offset"]] = true
+		return true
 	})
 	committed := map[sdk.TopicPartition]int64{}
 	for _, c := range o.seen { // the workers have stopped
@@ -123,27 +122,5 @@ func (o *pickySystem) missing(on world.Seams, seeds []string) (count int64, err 
 		}
 	}
 	on.Trace(fmt.Sprintf("%d rejected records, %d dead letters", len(o.rejected), len(letters)))
-	return count, err
-}
-
-// readTopic passes the committed records of a topic to each, until none arrives for idleTimeout.
-func readTopic(on world.Seams, seeds []string, topic string, each func(*kgo.Record)) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.Dialer(on.Net.Dial), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	for {
-		wait, cancel := context.WithCancel(on.Life)
-		go func() {
-			on.Clock.Sleep(idleTimeout, wait.Done())
-			cancel()
-		}()
-		fetches := client.PollFetches(wait)
-		ended := wait.Err() != nil
-		cancel()
-		if fetches.EachRecord(each); ended && fetches.Empty() {
-			return nil
-		}
-	}
+	return count
 }

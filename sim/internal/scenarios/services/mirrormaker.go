@@ -2,7 +2,6 @@ package services
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"strings"
 	"time"
@@ -13,7 +12,7 @@ import (
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -26,10 +25,8 @@ func MirrorMakers() harness.Scenario {
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.Plan{
 				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 1, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: draws.ClusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
-				},
-				Script: disruptMakers,
+				Clients: draws.Clients(d.Rand, draws.Writer),
+				Script:  disruptMakers,
 			}
 		},
 	}
@@ -85,10 +82,7 @@ func runMaker(ctx context.Context, on world.Seams, seeds []string) error {
 	if err != nil {
 		return err
 	}
-	return service.Run(ctx, def, settings, service.Edges{
-		Life: on.Life, Clock: on.Clock, Entropy: on.Entropy, Dial: on.Net.Dial, Listen: on.Net.Listen, Hostname: on.Name,
-		ReadFile: func(name string) ([]byte, error) { return nil, errors.New("no file " + name) }, Logger: slog.New(makerLog{on.Trace}),
-	})
+	return service.Run(ctx, def, settings, hosted.Edges(on, makerLog{on.Trace}))
 }
 
 // makerLog writes a MirrorMaker's log to the trace.

@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -38,18 +40,13 @@ type makerUser struct {
 }
 
 func (u *makerUser) client(on world.Seams, more ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(more, kgo.SeedBrokers(u.seeds...), kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(250*time.Millisecond))...)
-	if err != nil {
-		panic(err)
-	}
-	return client
+	return hosted.Client(on, u.seeds, append(more, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(250*time.Millisecond))...)
 }
 
 // repeat calls step until it succeeds.
-func (u *makerUser) repeat(on world.Seams, pause time.Duration, step func() error) (err error) {
+func (u *makerUser) repeat(on world.Seams, step func() error) (err error) {
 	for range makerAttempts {
-		if err = step(); err == nil || !on.Clock.Sleep(pause, on.Life.Done()) {
+		if err = step(); err == nil || !on.Clock.Sleep(makerPatience, on.Life.Done()) {
 			break
 		}
 	}
@@ -57,7 +54,7 @@ func (u *makerUser) repeat(on world.Seams, pause time.Duration, step func() erro
 }
 
 func (u *makerUser) create(on world.Seams, admin *kadm.Client, topic string, partitions int32) error {
-	return u.repeat(on, makerPatience, func() error {
+	return u.repeat(on, func() error {
 		_, err := admin.CreateTopic(on.Life, partitions, 3, map[string]*string{"min.insync.replicas": new("2")}, topic)
 		if errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil
@@ -144,12 +141,8 @@ func (u *makerUser) read(on world.Seams, admin *kadm.Client, topic string, parti
 	}
 	client := u.client(on, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}}), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
 	defer client.Close()
-	ctx, cancel := context.WithCancel(on.Life)
+	ctx, cancel := timeout.Context(on.Life, on.Clock, makerPatience)
 	defer cancel()
-	go func() {
-		on.Clock.Sleep(makerPatience, ctx.Done())
-		cancel()
-	}()
 	for next := int64(0); next < end.Offset; {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%s-%d is readable only up to offset %d of %d", topic, partition, next, end.Offset)
@@ -166,7 +159,7 @@ func (u *makerUser) read(on world.Seams, admin *kadm.Client, topic string, parti
 func (u *makerUser) check(on world.Seams, admin *kadm.Client) error {
 	var source, remote []*kgo.Record
 	for _, partition := range []int32{1, 0} {
-		err := u.repeat(on, makerPatience, func() (err error) {
+		err := u.repeat(on, func() (err error) {
 			if source, err = u.read(on, admin, makerSteady, partition); err != nil {
 				return err
 			}
@@ -183,7 +176,7 @@ func (u *makerUser) check(on world.Seams, admin *kadm.Client) error {
 		}
 	}
 	for _, topic := range []string{makerRenewed, makerTrimmed} {
-		err := u.repeat(on, makerPatience, func() error {
+		err := u.repeat(on, func() error {
 			records, err := u.read(on, admin, "A."+topic, 0)
 			for i := 1; i < len(records); i++ {
 				previous, _ := strconv.Atoi(string(records[i-1].Value)) // an invalid value fails the comparison
@@ -211,7 +204,7 @@ func (u *makerUser) checkCheckpoints(on world.Seams, admin *kadm.Client, source,
 		return sort.Search(len(records), func(i int) bool { return records[i].Offset >= offset })
 	}
 	final := source[len(source)*3/4].Offset
-	return u.repeat(on, makerPatience, func() error {
+	return u.repeat(on, func() error {
 		if err := commitSteady(on.Life, admin, final); err != nil {
 			return err
 		}

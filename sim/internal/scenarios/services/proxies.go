@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -18,7 +17,7 @@ import (
 	"github.com/moldau/moldau/rest"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -28,13 +27,7 @@ func Proxies() harness.Scenario {
 		Name: "proxies", Libraries: true,
 		About: "two REST Proxies and the brokers are killed, lose power and are paused: each acknowledged record is at its offset, and no record is written twice",
 		Plan: func(d *harness.Draw) harness.Plan {
-			return harness.Plan{
-				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: draws.ClusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
-				},
-				Script: disruptProxies,
-			}
+			return servicePlan(d, draws.ThreeNodes.NodeConfigs(d.Rand), draws.ClusterSettings, disruptProxies)
 		},
 	}
 }
@@ -59,8 +52,7 @@ func disruptProxies(s *harness.Stage) {
 
 // runProxy runs a proxy. Its delivery timeout is short, so that it abandons batches whose outcome is unknown.
 func runProxy(ctx context.Context, on world.Seams, seeds, urls []string) error {
-	def := rest.Service()
-	return runService(ctx, on, &def, slog.DiscardHandler, []properties.Property{
+	return hosted.RunService(ctx, on, rest.Service(), slog.DiscardHandler, []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: "http://:8082"},
 		{Name: "moldau.rest.peers", Value: strings.Join(urls, ",")}, {Name: "producer.delivery.timeout.ms", Value: "2000"},
 	})
@@ -164,16 +156,6 @@ func (u *proxyUser) verify(ctx context.Context, attempt int) bool {
 // call sends a request such as "GET /topics", and reports whether it succeeded.
 func (u *proxyUser) call(ctx context.Context, proxy int, request, body string, response any) bool {
 	method, uri, _ := strings.Cut(request, " ")
-	req, err := http.NewRequestWithContext(ctx, method, u.urls[proxy%len(u.urls)]+uri, strings.NewReader(body))
-	if err != nil {
-		panic(err)
-	}
-	req.Header.Set("Content-Type", "application/vnd.kafka.json.v2+json")
-	resp, err := u.client.Do(req)
-	if err != nil {
-		return false
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
+	resp, text, err := exchange(ctx, u.client, method, u.urls[proxy%len(u.urls)]+uri, "application/vnd.kafka.json.v2+json", []byte(body))
 	return err == nil && resp.StatusCode < http.StatusMultipleChoices && (response == nil || json.Unmarshal(text, response) == nil)
 }

@@ -1,10 +1,10 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
@@ -19,7 +19,7 @@ import (
 	"github.com/moldau/moldau/registry"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -32,13 +32,7 @@ func Registries() harness.Scenario {
 		Plan: func(d *harness.Draw) harness.Plan {
 			nodes := draws.ThreeNodes.NodeConfigs(d.Rand)
 			draws.Cleaning(d.Rand, nodes)
-			return harness.Plan{
-				Nodes: nodes, Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: draws.ClusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
-				},
-				Script: disruptRegistries,
-			}
+			return servicePlan(d, nodes, draws.ClusterSettings, disruptRegistries)
 		},
 	}
 }
@@ -75,8 +69,7 @@ func disruptRegistries(s *harness.Stage) {
 }
 
 func runRegistry(ctx context.Context, on world.Seams, seeds []string) error {
-	def := registry.Service()
-	return runService(ctx, on, &def, slog.DiscardHandler, []properties.Property{
+	return hosted.RunService(ctx, on, registry.Service(), slog.DiscardHandler, []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: fmt.Sprintf("http://:%d", registryPort)},
 		{Name: "kafkagroup.session.timeout.ms", Value: "6000"}, {Name: "kafkagroup.heartbeat.interval.ms", Value: "1000"},
 		{Name: "schema.compatibility.level", Value: "none"}, {Name: "kafkastore.init.timeout.ms", Value: "600000"},
@@ -186,24 +179,13 @@ func (r *registrar) last(on world.Seams) {
 }
 
 func (r *registrar) request(ctx context.Context, timeout time.Duration, method, url, text string, response any) (int, error) {
-	var body io.Reader
+	var body []byte
 	if text != "" {
-		encoded, err := json.Marshal(map[string]string{"schema": text})
-		if err != nil {
-			return 0, err
-		}
-		body = strings.NewReader(string(encoded))
+		body, _ = json.Marshal(map[string]string{"schema": text}) // a map of strings has a JSON form
 	}
-	req, err := http.NewRequestWithContext(ctx, method, url, body)
-	if err != nil {
+	resp, body, err := exchange(ctx, &http.Client{Transport: r.dial, Timeout: timeout}, method, url, "application/json", body)
+	if resp == nil {
 		return 0, err
 	}
-	req.Header.Set("Content-Type", "application/json")
-	client := http.Client{Transport: r.dial, Timeout: timeout}
-	resp, err := client.Do(req)
-	if err != nil {
-		return 0, err
-	}
-	defer resp.Body.Close()
-	return resp.StatusCode, json.NewDecoder(resp.Body).Decode(response)
+	return resp.StatusCode, cmp.Or(err, json.Unmarshal(body, response))
 }

@@ -1,12 +1,10 @@
 package services
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -18,7 +16,7 @@ import (
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 	"github.com/moldau/moldau/sql"
 )
@@ -30,14 +28,7 @@ func SQLServers() harness.Scenario {
 		About: "two SQL servers and the brokers are killed, lose power and are paused: each input is counted exactly once, pull queries on both servers return the counts, and one of two conflicting statements succeeds",
 		Plan: func(d *harness.Draw) harness.Plan {
 			nodes := draws.ThreeNodes.NodeConfigs(d.Rand)
-			resettle := draws.Coordinated(d.Rand, nodes)
-			return harness.Plan{
-				Nodes: nodes, Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: resettle,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
-				},
-				Script: disruptSQLServers,
-			}
+			return servicePlan(d, nodes, draws.Coordinated(d.Rand, nodes), disruptSQLServers)
 		},
 	}
 }
@@ -82,8 +73,7 @@ func disruptSQLServers(s *harness.Stage) {
 }
 
 func runSQLServer(ctx context.Context, on world.Seams, seeds []string, standbys string) error {
-	def := sql.Service()
-	return runService(ctx, on, &def, slog.NewTextHandler(traced(on.Trace), &slog.HandlerOptions{Level: slog.LevelError, ReplaceAttr: untimed}), []properties.Property{
+	return hosted.RunService(ctx, on, sql.Service(), hosted.Log(on, slog.LevelError), []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: fmt.Sprintf("http://:%d", sqlPort)},
 		{Name: "ksql.streams.default.dsl.store", Value: "in_memory"}, {Name: "ksql.streams.num.standby.replicas", Value: standbys},
 		{Name: "ksql.internal.topic.replicas", Value: "3"}, {Name: "ksql.query.retry.backoff.max.ms", Value: "5000"},
@@ -94,8 +84,8 @@ func runSQLServer(ctx context.Context, on world.Seams, seeds []string, standbys 
 // of the same type, at the same time.
 type sqlUser struct {
 	countedInputs
-	urls      []string
-	transport *http.Transport
+	urls   []string
+	client *http.Client
 
 	mu              sync.Mutex
 	winners         map[string]string // the acknowledged field of each type
@@ -103,8 +93,8 @@ type sqlUser struct {
 }
 
 func (u *sqlUser) run(ctx context.Context, on world.Seams) error {
-	u.transport = &http.Transport{DialContext: on.Net.Dial}
-	defer u.transport.CloseIdleConnections()
+	u.client = &http.Client{Transport: &http.Transport{DialContext: on.Net.Dial}, Timeout: longTimeout}
+	defer u.client.CloseIdleConnections()
 	var all sync.WaitGroup
 	all.Go(func() {
 		for i := 0; u.post(on, u.urls[i%len(u.urls)]+"/ksql", countingScript, nil) != nil && on.Clock.Sleep(500*time.Millisecond, on.Life.Done()); i++ {
@@ -182,17 +172,12 @@ func (u *sqlUser) check(on world.Seams, url string) error {
 // post sends statements, and decodes the response into result unless that is nil.
 func (u *sqlUser) post(on world.Seams, url, statements string, result any) error {
 	body, _ := json.Marshal(map[string]string{"ksql": statements}) // a map of strings has a JSON form
-	req, err := http.NewRequestWithContext(on.Life, http.MethodPost, url, bytes.NewReader(body))
+	resp, body, err := exchange(on.Life, u.client, http.MethodPost, url, "", body)
 	if err != nil {
 		return err
 	}
-	resp, err := (&http.Client{Transport: u.transport, Timeout: longTimeout}).Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if body, err = io.ReadAll(resp.Body); err != nil || resp.StatusCode != http.StatusOK {
-		return errors.Join(err, fmt.Errorf("status %d: %s", resp.StatusCode, body))
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("status %d: %s", resp.StatusCode, body)
 	}
 	if result == nil {
 		return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,7 +16,7 @@ import (
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 	"github.com/moldau/moldau/streams"
 )
@@ -29,14 +28,7 @@ func Processors() harness.Scenario {
 		About: "two instances of a Streams application and the brokers are killed, lose power and are paused: each input is counted exactly once, in windows too",
 		Plan: func(d *harness.Draw) harness.Plan {
 			nodes := draws.ThreeNodes.NodeConfigs(d.Rand)
-			resettle := draws.Coordinated(d.Rand, nodes)
-			return harness.Plan{
-				Nodes: nodes, Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: resettle,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
-				},
-				Script: disruptInstances,
-			}
+			return servicePlan(d, nodes, draws.Coordinated(d.Rand, nodes), disruptInstances)
 		},
 	}
 }
@@ -114,7 +106,7 @@ func runInstance(ctx context.Context, on world.Seams, config streams.Config) err
 		return err
 	}
 	config.Client = slices.Concat(config.Client, []kgo.Opt{kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life)})
-	config.Logger = slog.New(slog.NewTextHandler(traced(on.Trace), &slog.HandlerOptions{ReplaceAttr: untimed}))
+	config.Logger = slog.New(hosted.Log(on, slog.LevelInfo))
 	for ctx.Err() == nil {
 		app, err := streams.NewApp(topology, config)
 		if err != nil {
@@ -128,21 +120,6 @@ func runInstance(ctx context.Context, on world.Seams, config streams.Config) err
 	return nil
 }
 
-// traced writes log lines to the trace, which adds its own timestamps.
-type traced func(string)
-
-func (t traced) Write(line []byte) (int, error) {
-	t(strings.TrimSpace(string(line)))
-	return len(line), nil
-}
-
-func untimed(_ []string, a slog.Attr) slog.Attr {
-	if a.Key == slog.TimeKey {
-		return slog.Attr{}
-	}
-	return a
-}
-
 // countedInputs writes the inputs, and compares the counts with them at the end.
 type countedInputs struct {
 	seeds                        []string
@@ -150,15 +127,8 @@ type countedInputs struct {
 	compared                     bool
 }
 
-func (u *countedInputs) client(on world.Seams, opts ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(opts, kgo.SeedBrokers(u.seeds...), kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life))...)
-}
-
 func (u *countedInputs) run(ctx context.Context, on world.Seams) error {
-	cl, err := u.client(on, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
-	if err != nil {
-		return err
-	}
+	cl := hosted.Client(on, u.seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
 	defer cl.Close()
 	for ctx.Err() == nil && !u.create(ctx, cl) {
 		on.Clock.Sleep(500*time.Millisecond, ctx.Done())
@@ -181,7 +151,8 @@ func (u *countedInputs) run(ctx context.Context, on world.Seams) error {
 			last[r.Partition] = r.Offset
 		}
 	}
-	return u.compare(on, last)
+	u.compare(on, last)
+	return nil
 }
 
 func encoded(n int64) []byte {
@@ -190,8 +161,7 @@ func encoded(n int64) []byte {
 }
 
 func (u *countedInputs) create(ctx context.Context, cl *kgo.Client) bool {
-	two := "2"
-	made, err := kadm.NewClient(cl).CreateTopics(ctx, inputPartitions, 3, map[string]*string{"min.insync.replicas": &two}, "inputs", "counted", "windows")
+	made, err := kadm.NewClient(cl).CreateTopics(ctx, inputPartitions, 3, map[string]*string{"min.insync.replicas": new("2")}, "inputs", "counted", "windows")
 	if err != nil {
 		return false
 	}
@@ -205,9 +175,9 @@ func (u *countedInputs) create(ctx context.Context, cl *kgo.Client) bool {
 
 // compare reads the inputs up to the last offset of each partition, because a request without a
 // response may or may not have been applied. It then waits until the counts are correct.
-func (u *countedInputs) compare(on world.Seams, last map[int32]int64) error {
+func (u *countedInputs) compare(on world.Seams, last map[int32]int64) {
 	keys, windows := map[string]int64{}, map[string]int64{}
-	if err := u.read(on, "inputs", countsTimeout, func(r *kgo.Record) bool {
+	readTopic(on, u.seeds, "inputs", countsTimeout, func(r *kgo.Record) bool {
 		n, _ := streams.Int64{}.Decode(r.Value)
 		keys[fmt.Sprint("mod", n%5)]++
 		at := r.Timestamp.UnixMilli()
@@ -217,23 +187,18 @@ func (u *countedInputs) compare(on world.Seams, last map[int32]int64) error {
 			delete(last, r.Partition)
 		}
 		return len(last) > 0
-	}); err != nil {
-		return err
-	}
+	})
 	u.keys, u.windows = int64(len(keys)), int64(len(windows))
 	for topic, want := range map[string]map[string]int64{"counted": keys, "windows": windows} { //det:ok the iterations are independent
-		if err := u.await(on, topic, want); err != nil {
-			return err
-		}
+		u.await(on, topic, want)
 	}
 	u.compared = u.inputs > 0 && len(last) == 0
-	return nil
 }
 
 // await reads the counts until they are correct or no more arrive.
-func (u *countedInputs) await(on world.Seams, topic string, want map[string]int64) error {
+func (u *countedInputs) await(on world.Seams, topic string, want map[string]int64) {
 	got, open := map[string]int64{}, int64(len(want))
-	err := u.read(on, topic, countsTimeout, func(r *kgo.Record) bool {
+	readTopic(on, u.seeds, topic, countsTimeout, func(r *kgo.Record) bool {
 		n, _ := streams.Int64{}.Decode(r.Value) // an undecodable value is a wrong count
 		key := string(r.Key)
 		if got[key] == want[key] {
@@ -248,30 +213,4 @@ func (u *countedInputs) await(on world.Seams, topic string, want map[string]int6
 		on.Trace(fmt.Sprintf("%s: got %v, want %v", topic, got, want))
 	}
 	u.wrong += open
-	return err
-}
-
-// read passes the records of a topic to take, until take signals the end or no record arrives
-// within timeout.
-func (u *countedInputs) read(on world.Seams, topic string, timeout time.Duration, take func(*kgo.Record) bool) error {
-	cl, err := u.client(on, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	for {
-		wait, cancel := context.WithCancel(on.Life)
-		go func() {
-			on.Clock.Sleep(timeout, wait.Done())
-			cancel()
-		}()
-		fetches := cl.PollFetches(wait)
-		ended := wait.Err() != nil
-		cancel()
-		goesOn := true
-		fetches.EachRecord(func(r *kgo.Record) { goesOn = take(r) })
-		if !goesOn || ended && fetches.Empty() {
-			return nil
-		}
-	}
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/moldau/moldau/registry/resolver"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/hosted"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -36,13 +36,7 @@ func SchemaValidation() harness.Scenario {
 			for i := range nodes {
 				nodes[i].Schemas = resolver.Topic
 			}
-			return harness.Plan{
-				Nodes: nodes, Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: draws.ClusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
-				},
-				Script: produceWithSchemas,
-			}
+			return servicePlan(d, nodes, draws.ClusterSettings, produceWithSchemas)
 		},
 	}
 }
@@ -77,11 +71,8 @@ type schemaUser struct {
 }
 
 func (u *schemaUser) run(ctx context.Context, on world.Seams) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(u.seeds...), kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life),
+	client := hosted.Client(on, u.seeds,
 		kgo.MetadataMinAge(100*time.Millisecond), kgo.DefaultProduceTopic(validatedTopic), kgo.UnknownTopicRetries(-1), kgo.ProducerLinger(0))
-	if err != nil {
-		return err
-	}
 	defer client.Close()
 	configs := map[string]*string{
 		schemaapi.ValueProperty: new("true"), schemaapi.PayloadProperty: new("true"), "min.insync.replicas": new("2"), "moldau.durability": new("sync"),

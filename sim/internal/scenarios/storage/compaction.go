@@ -49,7 +49,7 @@ func Compaction() harness.Scenario {
 				Nodes: nodes, Topics: forgetting(d.Rand, draws.Compacted(d.Rand, draws.SyncedTopics(d.Rand, 2))), Net: draws.AnyNet(d.Rand),
 				Faults: d.Swarm(slices.Concat([]string{"kill", "power", "kill-at", "crash-loop", "kill-recovery", "disk-slow", "disk-full"}, draws.NetworkFaults[:])...),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), draws.SessionConsumer(d.Rand, topics), recreator(d.Rand)}
+					return append(draws.WritersAndReader(d.Rand, topics), draws.SessionConsumer(d.Rand, topics), recreator(d.Rand))
 				},
 			}
 		},
@@ -68,7 +68,7 @@ func CompactedReplicas() harness.Scenario {
 			draws.Cleaning(d.Rand, nodes)
 			return harness.Plan{
 				Nodes: nodes, Topics: draws.Compacted(d.Rand, draws.ReplicatedTopics(d.Rand, 2, 3, 2)), Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...),
-				Clients: func(topics []*workload.Topic) []workload.Actor { return draws.ClusterClients(d.Rand, topics) },
+				Clients: draws.Clients(d.Rand, draws.ClusterClients),
 			}
 		},
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -31,12 +30,8 @@ func OnlyReplicaCorrupt() harness.Scenario {
 			return harness.Plan{
 				Nodes:  []world.NodeConfig{{ID: 1, LogDirs: []string{"d1", "d2"}, Settings: draws.Settings(d.Rand)}},
 				Topics: topics, Net: draws.AnyNet(d.Rand), Resettle: draws.Settings, CopiesLostMax: 1,
-				Faults: faults.With(draws.FrequentFaults(10*time.Second, must)...).With(draws.Faults("kill")...),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{
-						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), draws.SessionConsumer(d.Rand, topics), draws.Member(d.Rand, "g", topics),
-					}
-				},
+				Faults:  faults.With(draws.FrequentFaults(10*time.Second, must)...).With(draws.Faults("kill")...),
+				Clients: draws.Clients(d.Rand, draws.ClusterClients),
 			}
 		},
 	}

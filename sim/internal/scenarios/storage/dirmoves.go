@@ -44,7 +44,7 @@ func DirMoves() harness.Scenario {
 				Nodes: nodes, Topics: topics, Net: draws.AnyNet(d.Rand), Script: m.Run, Violations: m.Violations,
 				Faults: d.Swarm("kill", "power", "stop", "kill-recovery", "disk-slow", "disk-hang", "disk-full", "net-lost-replies"),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
-					actors := []workload.Actor{draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), draws.SessionConsumer(d.Rand, topics), draws.Member(d.Rand, "g", topics)}
+					actors := draws.ClusterClients(d.Rand, topics)
 					if admin.Topics = topics; !compacting {
 						actors = append(actors, admin)
 					}
@@ -67,7 +67,7 @@ func DirMovesReplicated() harness.Scenario {
 			p := harness.Plan{Nodes: nodes, Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: resettle, Script: m.Run, Violations: m.Violations}
 			if d.Rand.IntN(3) > 0 {
 				p.Topics = draws.ReplicatedTopics(d.Rand, 2, 3, 2)
-				p.Clients = func(topics []*workload.Topic) []workload.Actor { return draws.ClusterClients(d.Rand, topics) }
+				p.Clients = draws.Clients(d.Rand, draws.ClusterClients)
 				return p
 			}
 			p.Topics = producers.TransactionTopics(d.Rand, nodes)

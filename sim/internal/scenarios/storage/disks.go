@@ -19,10 +19,8 @@ func DiskFull() harness.Scenario {
 				Nodes: draws.OneNode(d.Rand), Topics: draws.Topics(d.Rand, 2), Net: draws.AnyNet(d.Rand), Resettle: draws.Settings,
 				Faults: d.Swarm("kill", "kill-at", "stop", "power", "disk-slow").With(draws.FrequentFaults(5*time.Second, "disk-full")...),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{
-						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), draws.Member(d.Rand, "g", topics),
-						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, DeleteRecords: true, Configs: true},
-					}
+					return append(draws.WritersAndReader(d.Rand, topics), draws.Member(d.Rand, "g", topics),
+						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, DeleteRecords: true, Configs: true})
 				},
 			}
 		},
@@ -81,9 +79,7 @@ func DiskErrors() harness.Scenario {
 				Nodes: nodes, Topics: draws.ReplicatedTopics(d.Rand, 2, 3, 2), Net: draws.LAN(d.Rand), Resettle: draws.ClusterSettings,
 				Faults: d.Swarm("kill", "power", "stop", "net-delay", "disk-slow", "disk-flip").
 					With(draws.FrequentFaults(draws.DiskFaultEvery, draws.DiskErrorFaults[:]...)...),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return append(draws.ClusterClients(d.Rand, topics), draws.MetadataReader(draws.ThreeNodes.Voters))
-				},
+				Clients: draws.Clients(d.Rand, draws.ClusterClients, draws.MetadataReader(draws.ThreeNodes.Voters)),
 			}
 		},
 	}
@@ -106,10 +102,8 @@ func TwoDirs() harness.Scenario {
 				Faults: d.Swarm("kill", "power", "stop", "disk-read-error", "disk-write-error", "disk-name-error", "disk-hang").
 					With(draws.Faults("disk-lost")...),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{
-						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), draws.Member(d.Rand, "g", topics),
-						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, AddPartitions: 6},
-					}
+					return append(draws.WritersAndReader(d.Rand, topics), draws.Member(d.Rand, "g", topics),
+						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, AddPartitions: 6})
 				},
 			}
 		},

@@ -5,7 +5,6 @@ import (
 
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
 )
 
 // StorageEngine runs package logmodel. Its node and its client only give the run a history.
@@ -18,12 +17,8 @@ func StorageEngine() harness.Scenario {
 			seed, episodes := d.Rand.Uint64(), max(1, int(d.Duration/time.Second))
 			return harness.Plan{
 				Nodes: draws.OneNode(d.Rand), Topics: draws.SyncedTopics(d.Rand, 1), Net: draws.LAN(d.Rand), ModelOnly: true,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					producer := draws.IdempotentProducer(d.Rand, topics)
-					producer.Every, producer.ValueBytes = time.Second, 16
-					return []workload.Actor{producer}
-				},
-				Script: func(s *harness.Stage) { s.Engine(seed, episodes) },
+				Clients: draws.Clients(d.Rand, draws.SlowWriter),
+				Script:  func(s *harness.Stage) { s.Engine(seed, episodes) },
 			}
 		},
 	}

@@ -20,10 +20,8 @@ func Recovery() harness.Scenario {
 				Faults: d.Swarm("kill", "power", "kill-at", "crash-loop", "resettle", "disk-slow").With(draws.FrequentFaults(8*time.Second, "kill-recovery")...),
 
 				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{
-						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), draws.Member(d.Rand, "g", topics),
-						workload.IDTaker{Every: time.Second, Timeout: draws.ClientTimeout},
-					}
+					return append(draws.WritersAndReader(d.Rand, topics), draws.Member(d.Rand, "g", topics),
+						workload.IDTaker{Every: time.Second, Timeout: draws.ClientTimeout})
 				},
 			}
 		},
@@ -113,10 +111,8 @@ func SyncErrorOnce() harness.Scenario {
 			}
 			return harness.Plan{
 				Nodes: draws.OneNode(d.Rand), Topics: topics, Net: draws.AnyNet(d.Rand),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics)}
-				},
-				Script: failThenPower,
+				Clients: draws.Clients(d.Rand, draws.WritersAndReader),
+				Script:  failThenPower,
 			}
 		},
 	}

@@ -30,10 +30,8 @@ func Retention() harness.Scenario {
 				Nodes: nodes, Topics: topics, Net: draws.AnyNet(d.Rand),
 				Faults: d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:], draws.ClockFaults[:])...).Without("resettle"),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{
-						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), draws.SessionConsumer(d.Rand, topics),
-						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, DeleteRecords: true},
-					}
+					return append(draws.WritersAndReader(d.Rand, topics), draws.SessionConsumer(d.Rand, topics),
+						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, DeleteRecords: true})
 				},
 			}
 		},
