@@ -11,7 +11,6 @@ import (
 	"github.com/moldau/moldau/broker/group"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/transport"
 	"github.com/moldau/moldau/sim/records"
@@ -64,9 +63,7 @@ func TestProduceAndConsume(t *testing.T) {
 		b.sleep(time.Second)
 		b.start()
 		b.sleep(4 * time.Second)
-		h, report := b.finish(linearizability.Options{})
-		b.shut()
-		b.fine(h, report, map[history.Kind]int{
+		b.pass(map[history.Kind]int{
 			history.KindProduce: 1000, history.KindFetch: 300, history.KindPoll: 100, history.KindSessionFetch: 100, history.KindListOffsets: 50,
 			history.KindEpochEnd: 1, history.KindInitProducerID: 10, history.KindSeek: 10,
 		})
@@ -110,9 +107,7 @@ func TestGroups(t *testing.T) {
 		b.sleep(time.Second)
 		b.start()
 		b.sleep(10 * time.Second)
-		h, report := b.finish(linearizability.Options{})
-		b.shut()
-		b.fine(h, report, map[history.Kind]int{
+		h := b.pass(map[history.Kind]int{
 			history.KindAssign: 12, history.KindCommitOffset: 200, history.KindFetchOffset: 30, history.KindLeaveGroup: 1, history.KindPoll: 200,
 		})
 		epochs := map[int32]int{}
@@ -144,9 +139,7 @@ func TestOutsiders(t *testing.T) {
 		b.shut()
 		b.start()
 		b.sleep(10 * time.Second)
-		h, report := b.finish(linearizability.Options{})
-		b.shut()
-		b.fine(h, report, map[history.Kind]int{
+		b.pass(map[history.Kind]int{
 			history.KindCommitOffset: 200, history.KindFetchOffset: 200, history.KindDeleteGroup: 5, history.KindLeaveGroup: 3, history.KindAssign: 5,
 		})
 	})
@@ -173,9 +166,7 @@ func TestMuteMember(t *testing.T) {
 		mute.Mute = true
 		b.run("mute", mute)
 		b.sleep(30 * time.Second)
-		h, report := b.finish(linearizability.Options{})
-		b.shut()
-		b.fine(h, report, map[history.Kind]int{history.KindAssign: 4, history.KindPoll: 50})
+		b.pass(map[history.Kind]int{history.KindAssign: 4, history.KindPoll: 50})
 	})
 }
 
@@ -217,9 +208,7 @@ func TestRests(t *testing.T) {
 		if thrown.n.Load() == 0 || made.n.Load() < 10 {
 			t.Errorf("%d members thrown out, %d connections made", thrown.n.Load(), made.n.Load())
 		}
-		h, report := b.finish(linearizability.Options{})
-		b.shut()
-		b.fine(h, report, map[history.Kind]int{history.KindProduce: 10, history.KindFetch: 10, history.KindAssign: 3})
+		b.pass(map[history.Kind]int{history.KindProduce: 10, history.KindFetch: 10, history.KindAssign: 3})
 	})
 }
 
@@ -244,9 +233,7 @@ func TestAdmin(t *testing.T) {
 		b.run("s1", workload.Setting{Topic: topics[0], Every: 100 * time.Millisecond, Timeout: 3 * time.Second})
 		b.run("s2", workload.Setting{Topic: topics[0], Every: 100 * time.Millisecond, Timeout: 3 * time.Second})
 		b.sleep(20 * time.Second)
-		h, report := b.finish(linearizability.Options{})
-		b.shut()
-		b.fine(h, report, map[history.Kind]int{
+		h := b.pass(map[history.Kind]int{
 			history.KindDeleteRecords: 10, history.KindAlterConfig: 30, history.KindDescribeConfig: 30, history.KindCreateTopic: 5,
 			history.KindDeleteTopic: 3, history.KindMetadata: 10,
 		})
@@ -274,8 +261,6 @@ func TestLatecomer(t *testing.T) {
 			b.start()
 		}})
 		b.sleep(10 * time.Second)
-		h, report := b.finish(linearizability.Options{})
-		b.shut()
-		b.fine(h, report, map[history.Kind]int{history.KindDeleteRecords: 10, history.KindProduce: 60})
+		b.pass(map[history.Kind]int{history.KindDeleteRecords: 10, history.KindProduce: 60})
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -56,13 +57,7 @@ func inBubble(t *testing.T, seed uint64, f func(b *harness)) {
 			t: t, clock: clk, net: memnet.New(clk), streams: simcore.NewStreams(seed), fs: memfs.New(),
 			calm: make(chan struct{}), stop: make(chan struct{}), settling: settlingMax, sink: event.Discard{},
 		}
-		var err error
-		b.recorder, err = workload.NewRecorder(&b.out, simcore.ProcessTime{}, history.Header{
-			Seed: seed, Scenario: t.Name(), EpochMs: simcore.ProcessTime{}.Now().UnixMilli(),
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		b.recorder = newRecorder(t, &b.out, history.Header{Seed: seed, Scenario: t.Name(), EpochMs: simcore.ProcessTime{}.Now().UnixMilli()})
 		f(b)
 	})
 }
@@ -130,11 +125,7 @@ func keeps(name string, partitions int32) workload.TopicSpec {
 func (b *harness) run(name string, a workload.Actor) {
 	b.names = append(b.names, name)
 	env := b.env(name)
-	b.actors.Add(1)
-	go func() {
-		defer b.actors.Done()
-		a.Run(env)
-	}()
+	b.actors.Go(func() { a.Run(env) })
 }
 
 const (
@@ -146,7 +137,7 @@ const (
 func (b *harness) sleep(d time.Duration) { b.clock.Sleep(d, nil) }
 
 // finish heals, waits for progress, stops the actors, reads all data and returns the report.
-func (b *harness) finish(o linearizability.Options) (*history.History, linearizability.Report) {
+func (b *harness) finish() (*history.History, linearizability.Report) {
 	b.t.Helper()
 	healed := b.recorder.Now()
 	b.settle()
@@ -155,16 +146,7 @@ func (b *harness) finish(o linearizability.Options) (*history.History, lineariza
 			b.t.Errorf("%s got nowhere", name)
 		}
 	}
-	b.read()
-	return b.verdict(o)
-}
-
-// end is like finish, for a run that may have any kind of failure.
-func (b *harness) end(o linearizability.Options) (*history.History, linearizability.Report) {
-	b.t.Helper()
-	b.settle()
-	b.read()
-	return b.verdict(o)
+	return b.verdict()
 }
 
 // settle records that all faults are healed and waits for the settling time.
@@ -174,26 +156,40 @@ func (b *harness) settle() {
 	b.sleep(b.settling + time.Second)
 }
 
-// read stops the actors and reads all data.
-func (b *harness) read() {
+// verdict stops the actors, reads all data and checks the history.
+func (b *harness) verdict() (*history.History, linearizability.Report) {
+	b.t.Helper()
 	close(b.stop)
 	b.actors.Wait()
 	b.sleep(quiet)
 	env := b.env("final")
 	env.Stop = nil
 	workload.FinalReads(env, nil, time.Minute, nil)
+	h := loadHistory(b.t, b.recorder, &b.out)
+	return h, linearizability.Check(h, linearizability.Options{})
 }
 
-func (b *harness) verdict(o linearizability.Options) (*history.History, linearizability.Report) {
-	b.t.Helper()
-	if err := b.recorder.Close(); err != nil {
-		b.t.Fatal(err)
-	}
-	h, err := history.Load(withoutTrace(b.out.Bytes()), history.Limits{})
+// newRecorder returns a recorder that writes to out.
+func newRecorder(t *testing.T, out io.Writer, header history.Header) *workload.Recorder {
+	t.Helper()
+	r, err := workload.NewRecorder(out, simcore.ProcessTime{}, header)
 	if err != nil {
-		b.t.Fatal(err)
+		t.Fatal(err)
 	}
-	return h, linearizability.Check(h, o)
+	return r
+}
+
+// loadHistory closes a recorder, and returns the history that it has written to out.
+func loadHistory(t *testing.T, r *workload.Recorder, out *bytes.Buffer) *history.History {
+	t.Helper()
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	h, err := history.Load(withoutTrace(out.Bytes()), history.Limits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
 }
 
 // withoutTrace extracts the history, as the simulator's host does.
@@ -207,19 +203,20 @@ func withoutTrace(text []byte) *bytes.Reader {
 	return bytes.NewReader(out)
 }
 
-// fine asserts that a run has no violations and enough operations.
-func (b *harness) fine(h *history.History, report linearizability.Report, least map[history.Kind]int) {
+// pass finishes the run and stops the node. It asserts that the run has no violations and enough operations.
+func (b *harness) pass(least map[history.Kind]int) *history.History {
 	b.t.Helper()
+	h, report := b.finish()
+	b.shut()
 	if v := report.Verdict(); v.Status != linearizability.StatusOK {
 		b.t.Errorf("%s", report.String())
 	}
 	for _, failure := range b.recorder.Failures() {
 		b.t.Errorf("failure: %s", failure)
 	}
-	good, all := map[history.Kind]int{}, map[history.Kind]int{}
+	good := map[history.Kind]int{}
 	codes := map[string]int{}
 	for i := range h.Ops {
-		all[h.Ops[i].Kind]++
 		if h.Ops[i].OK() {
 			good[h.Ops[i].Kind]++
 		} else {
@@ -239,4 +236,5 @@ func (b *harness) fine(h *history.History, report linearizability.Report, least 
 			}
 		}
 	}
+	return h
 }

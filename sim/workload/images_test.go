@@ -6,7 +6,6 @@ import (
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 )
@@ -33,21 +32,12 @@ func TestImagesCompareByContent(t *testing.T) {
 		return l.Image(applied.Offset(), applied.Epoch())
 	}
 	var out bytes.Buffer
-	r, err := workload.NewRecorder(&out, simcore.ProcessTime{}, history.Header{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := newRecorder(t, &out, history.Header{})
 	workload.ScanImage(r, 1, metaimage.New("c")) // an empty image is skipped
 	workload.ScanImage(r, 1, applied)
 	workload.ScanImage(r, 2, load(func(*metarecord.Partition) {}))
 	workload.ScanImage(r, 3, load(func(p *metarecord.Partition) { p.EligibleLeaderReplicas = nil }))
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
-	h, err := history.Load(withoutTrace(out.Bytes()), history.Limits{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := loadHistory(t, r, &out)
 	if len(h.Ops) != 3 {
 		t.Fatalf("%d images were recorded, want 3", len(h.Ops))
 	}

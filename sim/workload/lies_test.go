@@ -11,18 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 )
 
-// every calls f for each n-th call.
-func every(n int, f func()) func() {
+// every returns a function that reports true for each n-th call.
+func every(n int) func() bool {
 	count := 0
-	return func() {
-		if count++; count%n == 0 {
-			f()
-		}
+	return func() bool {
+		count++
+		return count%n == 0
 	}
 }
 
@@ -55,31 +53,59 @@ func parts(resp *kmsg.FetchResponse, f func(p *kmsg.FetchResponseTopicPartition)
 // onFetch falsifies every n-th response that has records.
 func onFetch(n int, f func(p *kmsg.FetchResponseTopicPartition)) func() lies {
 	return func() lies {
-		var at *kmsg.FetchResponseTopicPartition
-		lie := every(n, func() { f(at) })
-		return lies{response: func(_ kmsg.Request, resp kmsg.Response) {
-			if fetch, ok := resp.(*kmsg.FetchResponse); ok {
-				parts(fetch, func(p *kmsg.FetchResponseTopicPartition) {
-					if at = p; len(p.RecordBatches) > 0 {
-						lie()
-					}
-				})
-			}
-		}}
+		due := every(n)
+		return onResponse(1, func(resp *kmsg.FetchResponse) {
+			parts(resp, func(p *kmsg.FetchResponseTopicPartition) {
+				if len(p.RecordBatches) > 0 && due() {
+					f(p)
+				}
+			})
+		})()
 	}
 }
 
 // onResponse falsifies every n-th response of one type.
 func onResponse[R kmsg.Response](n int, f func(resp R)) func() lies {
 	return func() lies {
-		var at R
-		lie := every(n, func() { f(at) })
+		due := every(n)
 		return lies{response: func(_ kmsg.Request, resp kmsg.Response) {
-			if r, ok := resp.(R); ok {
-				at = r
-				lie()
+			if r, ok := resp.(R); ok && due() {
+				f(r)
 			}
 		}}
+	}
+}
+
+// onRequest lets f respond to every n-th request of one type instead of the node. If f returns nil, the node responds.
+func onRequest[R kmsg.Request](n int, f func(req R) kmsg.Response) func() lies {
+	return func() lies {
+		due := every(n)
+		return lies{request: func(req kmsg.Request) (kmsg.Response, bool) {
+			if r, ok := req.(R); ok && due() {
+				return f(r), false
+			}
+			return nil, false
+		}}
+	}
+}
+
+// onFrame falsifies the bytes of every 50th response.
+func onFrame(f func(body []byte) []byte) func() lies {
+	return func() lies {
+		var n atomic.Int64
+		return lies{frame: func(_ kmsg.Request, body []byte) []byte {
+			if n.Add(1)%50 == 0 {
+				return f(body)
+			}
+			return body
+		}}
+	}
+}
+
+// dropBatch removes the first batch of a partition.
+func dropBatch(p *kmsg.FetchResponseTopicPartition) {
+	if _, _, rest, err := batch.Next(p.RecordBatches); err == nil {
+		p.RecordBatches = rest
 	}
 }
 
@@ -91,17 +117,8 @@ var untruths = []struct {
 	actors func(b *harness, topics []*workload.Topic)
 	found  []string // checker and anomaly; or "failure"
 }{
-	{name: "acks and loses", lies: func() lies {
-		n := 0
-		return lies{request: func(req kmsg.Request) (kmsg.Response, bool) {
-			if produce, ok := req.(*kmsg.ProduceRequest); ok {
-				if n++; n%20 == 0 {
-					return acked(produce, -1), false
-				}
-			}
-			return nil, false
-		}}
-	}, actors: produceAndFetch, found: []string{"log-order lost"}},
+	{name: "acks and loses", lies: onRequest(20, func(req *kmsg.ProduceRequest) kmsg.Response { return acked(req, -1) }),
+		actors: produceAndFetch, found: []string{"log-order lost"}},
 	{name: "appends twice", lies: func() lies {
 		n := 0
 		return lies{request: func(req kmsg.Request) (kmsg.Response, bool) {
@@ -120,16 +137,8 @@ var untruths = []struct {
 		p.HighWatermark, p.LastStableOffset, p.RecordBatches = 1, 1, nil
 	}),
 		actors: produceAndFetch, found: []string{"log-order high-watermark-back"}},
-	{name: "leaves a batch out", lies: onFetch(10, func(p *kmsg.FetchResponseTopicPartition) {
-		if _, _, rest, err := batch.Next(p.RecordBatches); err == nil {
-			p.RecordBatches = rest
-		}
-	}), actors: produceAndFetch, found: []string{"log-order gap"}},
-	{name: "skips in polls", lies: onFetch(10, func(p *kmsg.FetchResponseTopicPartition) {
-		if _, _, rest, err := batch.Next(p.RecordBatches); err == nil {
-			p.RecordBatches = rest
-		}
-	}), actors: polls, found: []string{"anomalies poll-skip"}},
+	{name: "leaves a batch out", lies: onFetch(10, dropBatch), actors: produceAndFetch, found: []string{"log-order gap"}},
+	{name: "skips in polls", lies: onFetch(10, dropBatch), actors: polls, found: []string{"anomalies poll-skip"}},
 	{name: "serves an older batch again", lies: func() lies {
 		old := map[int32][]byte{}
 		return onFetch(1, func(p *kmsg.FetchResponseTopicPartition) {
@@ -148,24 +157,11 @@ var untruths = []struct {
 	}), actors: produceAndFetch, found: []string{"log-order inconsistent", "log-order two-offsets"}},
 	{name: "changes bytes", lies: onFetch(10, func(p *kmsg.FetchResponseTopicPartition) { p.RecordBatches[len(p.RecordBatches)-1] ^= 1 }),
 		actors: produceAndFetch, found: []string{"log-order corrupt"}},
-	{name: "responds to another request", lies: func() lies {
-		var n atomic.Int64
-		return lies{frame: func(_ kmsg.Request, body []byte) []byte {
-			if n.Add(1)%50 == 0 {
-				binary.BigEndian.PutUint32(body, 77_777)
-			}
-			return body
-		}}
-	}, actors: produceAndFetch, found: []string{"failure"}},
-	{name: "truncates a response", lies: func() lies {
-		var n atomic.Int64
-		return lies{frame: func(_ kmsg.Request, body []byte) []byte {
-			if n.Add(1)%50 == 0 {
-				return body[:len(body)/2]
-			}
-			return body
-		}}
-	}, actors: produceAndFetch, found: []string{"failure"}},
+	{name: "responds to another request", lies: onFrame(func(body []byte) []byte {
+		binary.BigEndian.PutUint32(body, 77_777)
+		return body
+	}), actors: produceAndFetch, found: []string{"failure"}},
+	{name: "truncates a response", lies: onFrame(func(body []byte) []byte { return body[:len(body)/2] }), actors: produceAndFetch, found: []string{"failure"}},
 	{name: "omits a partition from a response", lies: onResponse(10, func(resp *kmsg.FetchResponse) { resp.Topics = resp.Topics[:0] }),
 		actors: produceAndFetch, found: []string{"failure"}},
 	{name: "forgets the latest offset", lies: onResponse(1, func(resp *kmsg.ListOffsetsResponse) {
@@ -222,36 +218,24 @@ var untruths = []struct {
 		*offset += 3
 	}),
 		actors: groups, found: []string{"groups uncommitted-offset"}},
-	{name: "deletes no committed offsets", lies: func() lies {
-		return lies{request: func(req kmsg.Request) (kmsg.Response, bool) {
-			del, ok := req.(*kmsg.OffsetDeleteRequest)
-			if !ok {
-				return nil, false
+	{name: "deletes no committed offsets", lies: onRequest(1, func(del *kmsg.OffsetDeleteRequest) kmsg.Response {
+		resp := del.ResponseKind().(*kmsg.OffsetDeleteResponse)
+		for _, t := range del.Topics {
+			out := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				out.Partitions = append(out.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition})
 			}
-			resp := del.ResponseKind().(*kmsg.OffsetDeleteResponse)
-			for _, t := range del.Topics {
-				out := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
-				for _, p := range t.Partitions {
-					out.Partitions = append(out.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition})
-				}
-				resp.Topics = append(resp.Topics, out)
-			}
-			return resp, false
-		}}
-	}, actors: outsiders, found: []string{"registers not-linearizable", "groups stale-offset"}},
-	{name: "deletes no groups", lies: func() lies {
-		return lies{request: func(req kmsg.Request) (kmsg.Response, bool) {
-			del, ok := req.(*kmsg.DeleteGroupsRequest)
-			if !ok {
-				return nil, false
-			}
-			resp := del.ResponseKind().(*kmsg.DeleteGroupsResponse)
-			for _, group := range del.Groups {
-				resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: group})
-			}
-			return resp, false
-		}}
-	}, actors: outsiders, found: []string{"registers not-linearizable", "groups stale-offset"}},
+			resp.Topics = append(resp.Topics, out)
+		}
+		return resp
+	}), actors: outsiders, found: []string{"registers not-linearizable", "groups stale-offset"}},
+	{name: "deletes no groups", lies: onRequest(1, func(del *kmsg.DeleteGroupsRequest) kmsg.Response {
+		resp := del.ResponseKind().(*kmsg.DeleteGroupsResponse)
+		for _, group := range del.Groups {
+			resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: group})
+		}
+		return resp
+	}), actors: outsiders, found: []string{"registers not-linearizable", "groups stale-offset"}},
 	{name: "leaves committed offsets out", lies: func() lies {
 		return lies{response: func(req kmsg.Request, resp kmsg.Response) {
 			fetch, ok := req.(*kmsg.OffsetFetchRequest)
@@ -288,24 +272,16 @@ var untruths = []struct {
 			}
 		})()
 	}, actors: restless, found: []string{"liveness no-progress"}},
-	{name: "deletes no records", lies: func() lies {
-		low := map[string]int64{}
-		return lies{request: func(req kmsg.Request) (kmsg.Response, bool) {
-			del, ok := req.(*kmsg.DeleteRecordsRequest)
-			if !ok || del.Topics[0].Partitions[0].Offset <= low[del.Topics[0].Topic] {
-				return nil, false
-			}
-			resp := del.ResponseKind().(*kmsg.DeleteRecordsResponse)
-			resp.SetVersion(del.GetVersion())
-			t := kmsg.NewDeleteRecordsResponseTopic()
-			t.Topic = del.Topics[0].Topic
-			p := kmsg.NewDeleteRecordsResponseTopicPartition()
-			p.Partition, p.LowWatermark = del.Topics[0].Partitions[0].Partition, del.Topics[0].Partitions[0].Offset
-			t.Partitions = append(t.Partitions, p)
-			resp.Topics = append(resp.Topics, t)
-			return resp, false
+	{name: "deletes no records", lies: onRequest(1, func(del *kmsg.DeleteRecordsRequest) kmsg.Response {
+		t := del.Topics[0]
+		if t.Partitions[0].Offset <= 0 {
+			return nil
+		}
+		p := kmsg.DeleteRecordsResponseTopicPartition{Partition: t.Partitions[0].Partition, LowWatermark: t.Partitions[0].Offset}
+		return &kmsg.DeleteRecordsResponse{Version: del.Version, Topics: []kmsg.DeleteRecordsResponseTopic{
+			{Topic: t.Topic, Partitions: []kmsg.DeleteRecordsResponseTopicPartition{p}},
 		}}
-	}, actors: func(b *harness, topics []*workload.Topic) {
+	}), actors: func(b *harness, topics []*workload.Topic) {
 		produceAndFetch(b, topics)
 		b.run("admin", workload.Admin{Topics: topics, Every: 100 * time.Millisecond, Timeout: time.Second, DeleteRecords: true})
 	}, found: []string{"retention log-start-back", "retention deleted-read"}},
@@ -320,19 +296,13 @@ var untruths = []struct {
 	}), actors: func(b *harness, topics []*workload.Topic) {
 		b.run("s", workload.Setting{Topic: topics[0], Every: 50 * time.Millisecond, Timeout: time.Second})
 	}, found: []string{"registers not-linearizable"}},
-	{name: "replaces no settings", lies: func() lies {
-		return lies{request: func(req kmsg.Request) (kmsg.Response, bool) {
-			alter, ok := req.(*kmsg.AlterConfigsRequest)
-			if !ok {
-				return nil, false
-			}
-			resp := alter.ResponseKind().(*kmsg.AlterConfigsResponse)
-			one := kmsg.NewAlterConfigsResponseResource()
-			one.ResourceType, one.ResourceName = alter.Resources[0].ResourceType, alter.Resources[0].ResourceName
-			resp.Resources = append(resp.Resources, one)
-			return resp, false
-		}}
-	}, actors: func(b *harness, topics []*workload.Topic) {
+	{name: "replaces no settings", lies: onRequest(1, func(alter *kmsg.AlterConfigsRequest) kmsg.Response {
+		resp := alter.ResponseKind().(*kmsg.AlterConfigsResponse)
+		one := kmsg.NewAlterConfigsResponseResource()
+		one.ResourceType, one.ResourceName = alter.Resources[0].ResourceType, alter.Resources[0].ResourceName
+		resp.Resources = append(resp.Resources, one)
+		return resp
+	}), actors: func(b *harness, topics []*workload.Topic) {
 		b.run("admin", workload.Admin{Topics: topics[:1], Every: 20 * time.Millisecond, Timeout: time.Second, Configs: true})
 	}, found: []string{"registers not-linearizable"}},
 	{name: "omits members from a LeaveGroup response", lies: onResponse(1, func(resp *kmsg.LeaveGroupResponse) { resp.Members = nil }),
@@ -380,9 +350,9 @@ var untruths = []struct {
 			}
 		}
 	}), actors: produceAndFetch, found: []string{"liveness unserved"}},
-	{name: "stops responding", lies: func() lies {
-		return onFetch(1, func(p *kmsg.FetchResponseTopicPartition) { p.RecordBatches = nil })()
-	}, actors: func(b *harness, topics []*workload.Topic) {
+	{name: "stops responding", lies: onFetch(1, func(p *kmsg.FetchResponseTopicPartition) {
+		p.RecordBatches = nil
+	}), actors: func(b *harness, topics []*workload.Topic) {
 		c := consumer(topics)
 		c.Lookups, c.Seeks = 0, 0
 		b.run("p", producer(topics))
@@ -466,7 +436,8 @@ func TestLies(t *testing.T) {
 					b.settling = time.Second
 				}
 				b.sleep(5 * time.Second)
-				_, report := b.end(linearizability.Options{})
+				b.settle()
+				_, report := b.verdict()
 				p.close()
 				b.shut()
 				said := report.String()
@@ -485,7 +456,7 @@ func TestLies(t *testing.T) {
 func TestTruth(t *testing.T) {
 	inBubble(t, 7, func(b *harness) {
 		b.start()
-		p := b.lie(lies{})
+		defer b.lie(lies{}).close()
 		topics := b.topics(keeps("a", 2))
 		produceAndFetch(b, topics)
 		groups(b, topics)
@@ -494,9 +465,6 @@ func TestTruth(t *testing.T) {
 		b.run("s", workload.Setting{Topic: topics[0], Every: 50 * time.Millisecond, Timeout: time.Second})
 		b.run("admin", workload.Admin{Topics: topics, Every: 100 * time.Millisecond, Timeout: time.Second, DeleteRecords: true})
 		b.sleep(8 * time.Second)
-		h, report := b.finish(linearizability.Options{})
-		p.close()
-		b.shut()
-		b.fine(h, report, map[history.Kind]int{history.KindProduce: 100})
+		b.pass(map[history.Kind]int{history.KindProduce: 100})
 	})
 }

@@ -42,9 +42,7 @@ func (b *harness) lie(l lies) *proxy {
 	p := &proxy{b: b, lies: l, l: listener}
 	node := b.addr
 	b.addr = proxyAddr
-	p.wg.Add(1)
-	go func() {
-		defer p.wg.Done()
+	p.wg.Go(func() {
 		for {
 			conn, err := listener.Accept()
 			if err != nil {
@@ -55,15 +53,13 @@ func (b *harness) lie(l lies) *proxy {
 				_ = conn.Close()
 				continue
 			}
-			p.wg.Add(1)
-			go func() {
-				defer p.wg.Done()
+			p.wg.Go(func() {
 				p.serve(conn, up)
 				_ = conn.Close()
 				_ = up.Close()
-			}()
+			})
 		}
-	}()
+	})
 	return p
 }
 

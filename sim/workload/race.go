@@ -74,7 +74,7 @@ func (x *transactor) outwaits(calls ...*actor.Call) bool {
 	return true
 }
 
-// hurry is like client.record, but may leave the request in flight. It returns nil if there is no
+// hurry is like Client.Record, but may leave the request in flight. It returns nil if there is no
 // response.
 func (x *transactor) hurry(l *actor.Link, req kmsg.Request, op *history.Op) kmsg.Response {
 	x.env.Recorder.Begin(op)

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 )
@@ -19,10 +18,7 @@ import (
 func TestRecorder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		r, err := workload.NewRecorder(&out, simcore.ProcessTime{}, history.Header{Seed: 9, Scenario: "s"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		r := newRecorder(t, &out, history.Header{Seed: 9, Scenario: "s"})
 		topic := r.Declare(workload.TopicSpec{Name: "t", Partitions: 2, Durability: history.DurabilityOS, RetentionMs: -1, RetentionBytes: 7}, [16]byte{1})
 		if again := r.Declare(workload.TopicSpec{Name: "t"}, [16]byte{1}); again != topic {
 			t.Error("a topic was declared twice")
@@ -107,10 +103,7 @@ func (b *broken) Write(p []byte) (int, error) {
 }
 
 func TestRecorderErrors(t *testing.T) {
-	r, err := workload.NewRecorder(&broken{}, simcore.ProcessTime{}, history.Header{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := newRecorder(t, &broken{}, history.Header{})
 	r.Trace("c", "x")
 	if err := r.Close(); err == nil || !strings.Contains(err.Error(), "disk full") {
 		t.Errorf("%v", err)
@@ -118,10 +111,7 @@ func TestRecorderErrors(t *testing.T) {
 }
 
 func TestFailures(t *testing.T) {
-	r, err := workload.NewRecorder(&bytes.Buffer{}, simcore.ProcessTime{}, history.Header{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := newRecorder(t, &bytes.Buffer{}, history.Header{})
 	for range 100 {
 		r.Fail("c", "nonsense")
 	}

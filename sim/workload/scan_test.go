@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/records"
 	"github.com/moldau/moldau/sim/workload"
@@ -15,10 +14,7 @@ import (
 // the end of a sector and left the following data intact.
 func TestScanEndsWhereOffsetsGoBack(t *testing.T) {
 	var out bytes.Buffer
-	r, err := workload.NewRecorder(&out, simcore.ProcessTime{}, history.Header{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := newRecorder(t, &out, history.Header{})
 	topic := r.Declare(workload.TopicSpec{Name: "t", Partitions: 1, Durability: history.DurabilityOS}, [16]byte{1})
 	var raw []byte
 	for _, base := range []int64{5, 6, 0, 8} {
@@ -29,13 +25,7 @@ func TestScanEndsWhereOffsetsGoBack(t *testing.T) {
 		raw = append(raw, b...)
 	}
 	workload.NewScanner(r).Scan(1, topic, 0, raw, true)
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
-	h, err := history.Load(withoutTrace(out.Bytes()), history.Limits{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := loadHistory(t, r, &out)
 	var got []int64
 	for _, op := range h.Ops {
 		for _, record := range op.Read.Records {

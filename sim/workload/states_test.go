@@ -6,7 +6,6 @@ import (
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 )
@@ -34,10 +33,7 @@ func TestStatesOnce(t *testing.T) {
 		apply(change)
 	}
 	var out bytes.Buffer
-	r, err := workload.NewRecorder(&out, simcore.ProcessTime{}, history.Header{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := newRecorder(t, &out, history.Header{})
 	s := workload.NewStateScanner(r)
 	s.Scan(1, images[0])
 	s.Scan(1, images[1])
@@ -47,13 +43,7 @@ func TestStatesOnce(t *testing.T) {
 	s.Look(2, images[2], "t", 0)
 	s.Look(3, images[3], "t", 0)
 	s.Look(3, images[3], "u", 0)
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
-	h, err := history.Load(withoutTrace(out.Bytes()), history.Limits{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := loadHistory(t, r, &out)
 	var leaders []int32
 	for _, op := range h.Ops {
 		leaders = append(leaders, op.State.Leader)

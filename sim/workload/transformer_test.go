@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 )
@@ -36,8 +35,6 @@ func TestTransform(t *testing.T) {
 		b.sleep(time.Second)
 		b.start()
 		b.sleep(5 * time.Second)
-		h, report := b.finish(linearizability.Options{})
-		b.shut()
-		b.fine(h, report, map[history.Kind]int{history.KindEndTxn: 20, history.KindCommitOffset: 20, history.KindInitProducerID: 3})
+		b.pass(map[history.Kind]int{history.KindEndTxn: 20, history.KindCommitOffset: 20, history.KindInitProducerID: 3})
 	})
 }
