@@ -57,7 +57,7 @@ type echo struct {
 
 // draws reports whether an event with the given rate occurs.
 func (x *transactor) draws(rate int) bool {
-	return rate > 0 && !x.env.IsCalm() && x.env.Rand.IntN(actor.PerMille) < rate
+	return rate > 0 && x.env.Chance(rate)
 }
 
 // outwaits waits for the calls for a log-uniform time, and reports whether all have completed.
@@ -74,7 +74,7 @@ func (x *transactor) outwaits(calls ...*actor.Call) bool {
 	return true
 }
 
-// hurry is like client.record, but may leave the request in flight. It returns nil if there is no
+// hurry is like Client.Record, but may leave the request in flight. It returns nil if there is no
 // response.
 func (x *transactor) hurry(l *actor.Link, req kmsg.Request, op *history.Op) kmsg.Response {
 	x.env.Recorder.Begin(op)
