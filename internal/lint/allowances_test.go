@@ -13,8 +13,8 @@ import (
 
 const (
 	allowancesPage = "docs/simulation-allowances.md"
-	// allowancesMax is the number of rows. It may only fall, and the goal is 100.
-	allowancesMax = 106
+	// allowancesMax is the number of rows. It may only fall.
+	allowancesMax = 100
 	// unprovenFile lists the allowances that are older than the rule that each names a plant. It may only shrink.
 	unprovenFile = "testdata/unproven-allowances.txt"
 	unprovenMax  = 2
