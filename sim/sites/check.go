@@ -191,6 +191,7 @@ func (c *contents) checkPrefix(source *contents, ends, deleted map[string]int64,
 			switch shown, wanted := to.visible[offset] != nil, from.visible[offset] != nil; {
 			case compacted && b == nil && (!shown || from.supersedes(a)):
 			case compacted && a == nil && (!wanted || from.supersedes(b) || from.isOpenAt(b, end)):
+			case compacted && a == nil && to.supersedes(b): // an open transaction can hide the later record in the source
 			case !equal(a, b):
 				return fmt.Errorf("%s differs from its source at offset %d", name, offset)
 			case shown && !wanted && offset < from.stable, whole && wanted && !shown:

@@ -34,6 +34,20 @@ func TestMirrorMissesOnlyDeletedAndSupersededRecords(t *testing.T) {
 	}
 }
 
+// A failover aborts the open transactions, so the target can compact beyond the source's last stable offset.
+func TestTargetMayCompactAboveTheStableOffsetOfItsSource(t *testing.T) {
+	for key, valid := range map[string]bool{"a": true, "b": false} {
+		old, later := &kgo.Record{Key: []byte("a")}, &kgo.Record{Offset: 2, Key: []byte(key)}
+		source := &partitionLog{stable: 1, end: 3, all: map[int64]*kgo.Record{0: old, 2: later}, visible: map[int64]*kgo.Record{0: old}}
+		kept := map[int64]*kgo.Record{2: later}
+		target := &contents{logs: map[string]*partitionLog{"t-0": {stable: 4, end: 4, compacted: true, all: kept, visible: kept}}}
+		err := target.checkPrefix(&contents{logs: map[string]*partitionLog{"t-0": source}}, map[string]int64{"t-0": 3}, nil, false)
+		if (err == nil) != valid {
+			t.Errorf("a later record with the key %s: %v", key, err)
+		}
+	}
+}
+
 func TestOnlyATransactionThatIsOpenAtAFailoverMayBeMissing(t *testing.T) {
 	raw, err := new(records.Writer).Write(&records.Batch{ProducerID: 7, Transactional: true, Records: []records.Record{{Key: []byte("k")}}})
 	if err != nil {
