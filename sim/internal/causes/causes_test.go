@@ -293,6 +293,16 @@ func (s *script) throttle(kind, client string, wait time.Duration) {
 	s.conn.End(TimedOut)
 }
 
+// truncateInMove lets n1 log events about moves of the groups' log. Later, n1 denies that it is the coordinator.
+func (s *script) truncateInMove(truncating bool, events ...string) {
+	for _, e := range events {
+		s.Trace("n1", e+" topic=__consumer_offsets partition=0")
+	}
+	s.replicas[1].Step(probe.State{Marks: probe.Marks{Truncating: truncating}}, nil, nil)
+	s.wait(2 * time.Second)
+	s.heartbeat("m", 0, kafka.ErrNotCoordinator)
+}
+
 // choose returns a if the error has a cause, and otherwise b.
 func choose[T any](caused bool, a, b T) T {
 	if caused {
@@ -322,6 +332,11 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Trace(choose(caused, "n1", "n2"), "log-directory-offline dir=data")
 			s.wait(time.Minute)
 			s.fetch(11, 10, kafka.ErrKafkaStorageError)
+		},
+		"no-cause: move without a truncation": func(s *script, caused bool) { s.truncateInMove(caused, "log-dir-move-started") },
+		"no-cause: truncation without a move": func(s *script, caused bool) { s.truncateInMove(true, choose(caused, "log-dir-move-started", "")) },
+		"no-cause: truncation after a move": func(s *script, caused bool) {
+			s.truncateInMove(true, "log-dir-move-started", choose(caused, "", "log-dir-move-abandoned"))
 		},
 		"no-cause: key that has returned": func(s *script, caused bool) {
 			s.loseKey("encryption-key-unavailable", "key-ring-in-use version="+choose(caused, "1", "2"))

@@ -240,6 +240,14 @@ func changingDirectory(f *failure) bool {
 	})
 }
 
+// truncatingInMove holds if an elected replica cannot lead yet, because its truncation is not durable (rule
+// F3). The last step of a move between log directories holds back that truncation.
+func truncatingInMove(f *failure) bool {
+	started := f.latest("log-dir-move-started", f.node, f.at, f.attributes())
+	ended := min(f.next("log-dir-move-completed", f.node, started, f.attributes()), f.next("log-dir-move-abandoned", f.node, started, f.attributes()))
+	return truncating(f) && started > f.latest("start", f.node, f.sent) && ended >= f.horizon()
+}
+
 // unopened holds if the node's process has recently stalled, has failed to create the replica, and has not created it since.
 func unopened(f *failure) bool {
 	started := f.latest("start", f.node, f.sent)

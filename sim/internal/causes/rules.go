@@ -91,7 +91,7 @@ func rules() []rule {
 		{codes{kafka.ErrLeaderNotAvailable, kafka.ErrNotLeaderOrFollower}, apis{kmsg.Metadata, kmsg.Produce}, cutOff},
 		{codes{kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable}, slices.Concat(coordinatorAPIs, apis{kmsg.FindCoordinator}), cutOff},
 		{codes{kafka.ErrReplicaNotAvailable}, apis{kmsg.Metadata}, brokerFenced},
-		{codes{kafka.ErrNotLeaderOrFollower}, leaderAPIs, anyOf(notLeader, storage, changingDirectory, behindTier)},
+		{codes{kafka.ErrNotLeaderOrFollower}, leaderAPIs, anyOf(notLeader, storage, changingDirectory, truncatingInMove, behindTier)},
 		{codes{kafka.ErrNotLeaderOrFollower}, reads, shortened},
 		{codes{kafka.ErrKafkaStorageError}, leaderAPIs, storage},
 		{codes{kafka.ErrFencedLeaderEpoch}, reads, epochOlder},
@@ -131,7 +131,7 @@ func rules() []rule {
 
 		// Coordinators.
 		{codes{kafka.ErrCoordinatorNotAvailable}, apis{kmsg.FindCoordinator}, ofLog(leaderless, justMoved, nodeDiskFailed, changingDirectory, allOf(notReplica, peersFailed))},
-		{codes{kafka.ErrNotCoordinator}, coordinatorAPIs, ofLog(notLeader, nodeDiskFailed, changingDirectory)},
+		{codes{kafka.ErrNotCoordinator}, coordinatorAPIs, ofLog(notLeader, nodeDiskFailed, changingDirectory, truncatingInMove)},
 		{codes{kafka.ErrNotCoordinator}, txnAPIs, controllerSilent},                                                                  // it confirms the leader before a fatal error
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.EndTxn}, controllerSilent},                                             // it allocates producer IDs
 		{codes{kafka.ErrCoordinatorLoadInProgress}, coordinatorAPIs, ofLog(loading, underMinISR, nodeDiskFailed, changingDirectory)}, // a rejected append causes a reload
