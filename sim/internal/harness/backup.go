@@ -86,6 +86,7 @@ func (r *run) backsUp() bool {
 // drillOnce runs one drill. It waits for a whole restore point only if one is being written.
 func (r *run) drillOnce(d *drill.Driller) {
 	required, ended := d.Store.EndsWhole() && r.backsUp(), make(chan struct{})
+	d.Lapses = d.Lapses && !required // the newest point stays while backups are enabled
 	host := r.world.AddHost("last-drill", func(ctx context.Context, on world.Seams) error {
 		defer close(ended)
 		d.Drill(ctx, on)
