@@ -47,12 +47,12 @@ func (r *Reader) skippableTime(fits func(seglog.TimeEntry) bool) (e seglog.TimeE
 	return e, ok && e.Offset < last.Offset, err
 }
 
-// seekTime returns a position at or before the batch of the last time index entry at or below timestamp.
-// It returns 0 if there is no such entry below the offset upTo. No checksum covers an entry,
+// seekTime returns a position at or before the batch of the last time index entry at or below timestamp,
+// and below the offset upTo. It returns 0 if there is no such entry. No checksum covers an entry,
 // and a corrupt entry would hide records, so its batch must confirm it.
 func (r *Reader) seekTime(timestamp, upTo int64) (int64, error) {
-	e, ok, err := r.skippableTime(func(e seglog.TimeEntry) bool { return e.Timestamp <= timestamp })
-	if err != nil || !ok || e.Offset >= upTo {
+	e, ok, err := r.skippableTime(func(e seglog.TimeEntry) bool { return e.Timestamp <= timestamp && e.Offset < upTo })
+	if err != nil || !ok {
 		return 0, err
 	}
 	entry, err := r.indexed(e.Offset)
