@@ -1,5 +1,7 @@
 package plant
 
+import "time"
+
 // durableState returns the bugs in snapshots, restore points and assignments that only a comparison with the
 // truth finds.
 func durableState() []Plant {
@@ -47,14 +49,25 @@ func durableState() []Plant {
 // narrowedAllowances returns bugs that look like a case that a checker allows. See docs/simulation-allowances.md.
 func narrowedAllowances() []Plant {
 	causes, beliefs := []string{"causes"}, []string{"beliefs"}
+	lastTimeEntry := Edit{logdirPath + "segfile/timestamps.go", "Reader.seekTime", "r.skippableTime(", "r.lastTime("}
 	return []Plant{
 		{
 			Name: "time-entry-trusted", Scenario: "storage-engine", By: beliefs,
 			About: "a search by timestamp trusts a corrupt entry of the time index, and skips records",
-			Edits: []Edit{{logdirPath + "segfile/timestamps.go", "Reader.seekTime", "at == r.size || head.MaxTimestamp != e.Timestamp", "at < 0 && head.Count < 0"}},
+			Edits: []Edit{{logdirPath + "segfile/timestamps.go", "Reader.seekTime", "at == r.size || head.MaxTimestamp != e.Timestamp", "at < 0 && head.Count < 0"}, lastTimeEntry},
 		},
 		{
-			Name: "busy-lane-never-ticks", Scenario: "everything", Conditions: "features=none,retention faults=none,disk-slow", By: []string{"deadlines"},
+			Name: "time-entry-of-a-later-batch", Scenario: "storage-engine", By: beliefs,
+			About: "a search by timestamp trusts a corrupt entry that points to a later batch with the same timestamp",
+			Edits: []Edit{lastTimeEntry},
+		},
+		{
+			Name: "listed-time-selects-a-later-point", Scenario: "backup", Conditions: "faults=none,clock-jump:1s", Duration: 30 * time.Second, By: []string{"liveness"},
+			About: "after the clocks were set back, the time of a restore point selects a later one",
+			Edits: []Edit{{"internal/protocol/backupapi/points.go", "Newest", "p.TimeMs == atMs", "p.TimeMs < 0"}},
+		},
+		{
+			Name: "busy-lane-never-ticks", Scenario: "everything", Duration: time.Minute, By: []string{"deadlines"},
 			About: "a log directory writes no marks and removes no deleted segments while segments roll faster than its disk closes them",
 			Edits: []Edit{{logdirPath + "background.go", "background.loop", "b.timer.Reset(tickInterval)\nb.workDue()", "b.timer.Reset(tickInterval)"}},
 		},

@@ -65,7 +65,7 @@ func (e *episode) damageCopy(l *log) {
 			image, state = c.shutDown()
 			c.start(image)
 		}
-		oneOf(c.rand, c.damageHints, c.damageHints, c.forceScan, c.damageMarks, c.damageSegment, c.damageFolder)(l, batches, state)
+		oneOf(c.rand, c.damageHints, c.damageHints, c.damageTimes, c.forceScan, c.damageMarks, c.damageSegment, c.damageFolder)(l, batches, state)
 	})
 }
 
@@ -121,6 +121,29 @@ func (e *episode) damageHints(l *log, _ []stored, c crash) {
 	e.adoptAll(c)
 }
 
+// damageTimes points every second entry of each time index to the last batch of its segment with that timestamp.
+// Such a corrupt entry is the hardest to notice, because its batch agrees with it.
+func (e *episode) damageTimes(l *log, batches []stored, c crash) {
+	for _, b := range batches {
+		name := e.fileName(l, b.segment, seglog.TimeIndexSuffix)
+		raw := e.readFile(name)
+		for i := len(raw)/seglog.TimeEntryLen - 1; i >= 0; i -= 2 {
+			if was := seglog.TimeEntryAt(raw, b.segment, i); was.Timestamp == b.timestamp && was.Offset < b.end-1 {
+				copy(raw[i*seglog.TimeEntryLen:], seglog.AppendTimeEntry(nil, b.segment, seglog.TimeEntry{Timestamp: b.timestamp, Offset: b.end - 1}))
+				e.replace(name, raw)
+			}
+		}
+	}
+	e.openDirs()
+	e.adoptAll(c)
+	if slices.Contains(e.logs, l) {
+		batches = e.verify(l)
+		for range 20 { // few timestamps lead to a given entry
+			e.checkQueries(l, batches)
+		}
+	}
+}
+
 // forceScan records that a log is damaged, so that recovery reads all its batches.
 func (e *episode) forceScan(l *log, _ []stored, c crash) {
 	e.replace(e.folder(l)+"/"+seglog.StandingFile, oneOf(e.rand, []byte("version: 0\nstanding: damaged\n"), []byte("noise")))
@@ -154,7 +177,7 @@ func (e *episode) damageMarks(l *log, _ []stored, c crash) {
 	e.openDirs()
 	standing := standingOf(&found(e.dirs[l.dir], l.id).State)
 	e.require(corrupt == (standing == seglog.Doubtful), "%v is %s, and the marks are corrupt: %t", l, standing, corrupt)
-	e.adoptAll(crash{power: corrupt})
+	e.adoptAll(crash{power: corrupt || c.power})
 	e.reboot(nil)
 }
 
