@@ -58,10 +58,15 @@ func (c *Cache) Acquire(h *Handle, open func() (vfs.File, error)) (vfs.File, err
 	}
 	c.mu.Unlock()
 	f, err := open()
-	if err != nil {
-		return nil, err
-	}
 	c.mu.Lock()
+	if err != nil {
+		defer c.mu.Unlock()
+		if h.file == nil {
+			return nil, err
+		}
+		c.use(h) // an exchange has opened the file in the meantime, and may have removed its name
+		return h.file, nil
+	}
 	if h.file == nil && h.forgotten.Load() { // the name now belongs to another segment's file
 		c.mu.Unlock()
 		return nil, errors.Join(fs.ErrNotExist, f.Close())
