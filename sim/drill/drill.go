@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -154,7 +155,28 @@ func (d *Driller) restore(on world.Seams, key broker.MasterKey, r *broker.Restor
 		return nil, err
 	}
 	defer closeWith(ctx, client)()
+	err = resetRemoteSettings(ctx, kadm.NewClient(client))
+	if err != nil {
+		return nil, err
+	}
 	return read(ctx, client, r.AllowPartial)
+}
+
+// resetRemoteSettings removes the cluster's limits for tiered reads. A restore point may have a brief value that stops them.
+func resetRemoteSettings(ctx context.Context, admin *kadm.Client) error {
+	described, err := admin.DescribeBrokerConfigs(ctx)
+	var removals []kadm.AlterConfig
+	for _, resource := range described {
+		for _, c := range resource.Configs {
+			if strings.HasPrefix(c.Key, "remote.") {
+				removals = append(removals, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: c.Key})
+			}
+		}
+	}
+	if err == nil && len(removals) > 0 {
+		_, err = admin.AlterBrokerConfigs(ctx, removals)
+	}
+	return err
 }
 
 // read appends a last record to each partition of the Ledger's topics, and consumes up to those. A partial

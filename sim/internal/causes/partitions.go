@@ -219,7 +219,7 @@ func rootReplaced(f *failure) bool {
 	})
 }
 
-// shortened holds if the replica has removed the request's offset, or has truncated or cleaned its log, during the request.
+// shortened holds if the replica has removed the request's offset, or has truncated its log, during the request.
 func shortened(f *failure) bool {
 	offset := f.offset()
 	var later *state
@@ -227,7 +227,7 @@ func shortened(f *failure) bool {
 		changed := s.Truncating || later != nil && (max(s.Start, offset) < later.Start || s.End > later.End)
 		later = &s
 		return changed
-	}) || f.next("log-cleaned", f.node, f.sent, f.attributes()) <= f.at
+	})
 }
 
 // changingDirectory holds if the replica has just moved to another log directory.
