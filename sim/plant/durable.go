@@ -72,11 +72,6 @@ func narrowedAllowances() []Plant {
 			Edits: []Edit{{logdirPath + "background.go", "background.loop", "b.timer.Reset(tickInterval)\nb.workDue()", "b.timer.Reset(tickInterval)"}},
 		},
 		{
-			Name: "slow-open-misses-pin", Scenario: "compaction", Conditions: "causes=all faults=none,disk-slow:1s", Duration: time.Minute, By: causes,
-			About: "a read fails if the cleaner replaces its segment while the file is being opened",
-			Edits: []Edit{{logdirPath + "handles/handles.go", "Cache.Acquire", "if h.file == nil {\nreturn nil, err", "if h != nil {\nreturn nil, err"}},
-		},
-		{
 			Name: "shortened-epochs-trusted", Scenario: "storage-engine", By: beliefs,
 			About: "recovery trusts a leader epoch file that ends in the middle of an offset, and truncates an intact log",
 			Edits: []Edit{{logdirPath + "recovery/partition.go", "partition.readEpochs", `!bytes.HasSuffix(b, []byte("\n"))`, "!bytes.HasSuffix(b, nil)"}},

@@ -69,6 +69,9 @@ func (r *replica) allowCut(before *batch) {
 	if !p.rottenIn(r.Node, p.newest.LeaderEpoch) {
 		return
 	}
+	if end == r.state.Start {
+		r.allowUnsynced() // the cut may be below the log start offset, and recovery then starts an empty log
+	}
 	for _, b := range before.since(end) {
 		if b.marker != undecided && b.first != nil && b.first.base < min(end, p.cleanedBelow) {
 			p.allowForgetting(b.producer)
