@@ -31,7 +31,7 @@ func backupStarted(d *driller, timeMs int64) { d.Store.Started(timeMs) }
 // attachDriller gives the drills the true time, and the lead of the nodes' clocks.
 func (r *run) attachDriller(d *driller) {
 	d.Store.TrueMs = func() int64 { return r.watch.Latest().UnixMilli() }
-	d.Ahead = func() (most time.Duration) {
+	d.Store.Ahead = func() (most time.Duration) {
 		for _, n := range r.world.Nodes() {
 			most = max(most, n.ClockLeadMax())
 		}
