@@ -64,7 +64,7 @@ func narrowedAllowances() []Plant {
 		{
 			Name: "listed-time-selects-a-later-point", Scenario: "backup", Conditions: "faults=none,clock-jump:1s", Duration: 30 * time.Second, By: []string{"liveness"},
 			About: "after the clocks were set back, the time of a restore point selects a later one",
-			Edits: []Edit{{"internal/protocol/backupapi/points.go", "Newest", "p.TimeMs == atMs", "p.TimeMs < 0"}},
+			Edits: []Edit{{"internal/protocol/backupapi/points.go", "Newest", "slices.Backward(byTime)", "slices.Backward(points)"}},
 		},
 		{
 			Name: "busy-lane-never-ticks", Scenario: "everything", Duration: time.Minute, By: []string{"deadlines"},

@@ -18,6 +18,18 @@ func (Started) Level() slog.Level { return slog.LevelDebug }
 // Attrs implements event.Event.
 func (e Started) Attrs() []slog.Attr { return []slog.Attr{slog.Int64("time-ms", e.TimeMs)} }
 
+// Expiring reports that the restore points before a sequence number are about to expire.
+type Expiring struct{ Oldest int64 }
+
+// Kind implements event.Event.
+func (Expiring) Kind() string { return "backup-expiring" }
+
+// Level returns slog.LevelDebug.
+func (Expiring) Level() slog.Level { return slog.LevelDebug }
+
+// Attrs implements event.Event.
+func (e Expiring) Attrs() []slog.Attr { return []slog.Attr{slog.Int64("oldest", e.Oldest)} }
+
 // Failed reports that a backup failed or does not cover all partitions.
 type Failed struct{ Err error }
 

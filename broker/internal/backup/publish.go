@@ -220,7 +220,11 @@ func (c *coordinator) oldestKept() backupapi.Point {
 		pinned = restoring
 	}
 	b.expiredAt = s.cfg.Clock.Mono().Add(s.expiryInterval())
-	return catalog.OldestKept(b.points, b.state.Oldest, now-s.rules().policy.RetentionMs, pinned)
+	oldest := catalog.OldestKept(b.points, b.state.Oldest, now-s.rules().policy.RetentionMs, now, pinned)
+	if oldest != b.state.Oldest {
+		s.cfg.Events.Emit(Expiring{Oldest: oldest.Sequence})
+	}
+	return oldest
 }
 
 // expiryInterval returns the interval at which expired cuts are deleted. Each deletion lists the

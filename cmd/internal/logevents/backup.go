@@ -17,6 +17,13 @@ func backupEvents() []Event {
 			Action:  "None.",
 		},
 		{
+			Name:    "backup-expiring",
+			Level:   "DEBUG",
+			Meaning: "The backup coordinator is about to let old restore points expire.",
+			Attrs:   []Attr{{"oldest", "the sequence number of the oldest restore point that stays"}},
+			Action:  "None.",
+		},
+		{
 			Name:    "backup-failed",
 			Level:   "WARN",
 			Meaning: "A backup failed, or it does not cover all partitions. The coordinator keeps trying, and does not log every failure.",

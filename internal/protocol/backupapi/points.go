@@ -145,23 +145,22 @@ func FindCluster(ctx context.Context, store object.Store) (string, error) {
 	return "", fmt.Errorf("%s has backups of the clusters %s: select one with --source-cluster", store, strings.Join(found, ", "))
 }
 
-// Newest returns the newest point that is not after the time atMs. An atMs of 0 means no limit.
-// A point with exactly that time takes precedence, because later points have earlier times after a clock was set back.
+// Newest returns the point with the latest time that is not after atMs. An atMs of 0 selects the last point. The times
+// do not ascend if a clock was wrong, so the last point before atMs could have a much later state.
 func Newest(points []Point, atMs int64) (Point, error) {
-	for _, p := range slices.Backward(points) {
-		if p.TimeMs == atMs {
-			return p, nil
-		}
-	}
-	for _, p := range slices.Backward(points) {
-		if atMs == 0 || p.TimeMs <= atMs {
-			return p, nil
-		}
-	}
 	if len(points) == 0 {
 		return Point{}, errors.New("there is no restore point yet")
 	}
-	return Point{}, fmt.Errorf("there is no restore point at or before %s: the oldest is at %s", formatTime(atMs), points[0].Time())
+	if atMs == 0 {
+		return points[len(points)-1], nil
+	}
+	byTime := slices.SortedStableFunc(slices.Values(points), func(a, b Point) int { return cmp.Compare(a.TimeMs, b.TimeMs) })
+	for _, p := range slices.Backward(byTime) {
+		if p.TimeMs <= atMs {
+			return p, nil
+		}
+	}
+	return Point{}, fmt.Errorf("there is no restore point at or before %s: the oldest is at %s", formatTime(atMs), byTime[0].Time())
 }
 
 // NewestWhole returns the newest point that is whole and has at most the sequence number.

@@ -88,19 +88,32 @@ func TestOldestKept(t *testing.T) {
 		if c.current > 0 {
 			current = points[c.current-1]
 		}
-		if got := OldestKept(points, current, c.cutoff, c.pinned); got.Sequence != c.want {
+		if got := OldestKept(points, current, c.cutoff, 100, c.pinned); got.Sequence != c.want {
 			t.Errorf("%+v: got %d", c, got.Sequence)
+		}
+	}
+}
+
+// The retention is 24, and the time is 100.
+func TestOldestKeptWithAWrongClock(t *testing.T) {
+	for want, times := range map[int64][]int64{1: {80, 90, 99, 52, 100}, 2: {60, 70, 90, 52, 100}, 4: {50, 9000, 60, 70, 100}} {
+		var points []backupapi.Point
+		for i, timeMs := range times {
+			points = append(points, backupapi.Point{Sequence: int64(i + 1), TimeMs: timeMs})
+		}
+		if got := OldestKept(points, points[0], 76, 100, 0); got.Sequence != want {
+			t.Errorf("of the times %v, the oldest kept point is %d, want %d", times, got.Sequence, want)
 		}
 	}
 }
 
 func TestOldestKeptWithDamage(t *testing.T) {
 	points := []backupapi.Point{{Sequence: 1}, {Sequence: 2}, {Sequence: 3, Damaged: true}, {Sequence: 4, Damaged: true}}
-	got := OldestKept(points, points[0], 99, 0)
+	got := OldestKept(points, points[0], 99, 100, 0)
 	if got != points[1] {
 		t.Errorf("the newest whole point expires: %+v", got)
 	}
-	got = OldestKept(points[2:], backupapi.Point{Sequence: 3}, 99, 0)
+	got = OldestKept(points[2:], backupapi.Point{Sequence: 3}, 99, 100, 0)
 	if got != (backupapi.Point{Sequence: 4}) {
 		t.Errorf("without a whole point: %+v", got)
 	}

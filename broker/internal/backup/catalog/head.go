@@ -124,7 +124,10 @@ func Decode(b []byte, v any) error {
 // cutoffMs, the newest whole point, and the point with the sequence number pinned, unless that is
 // 0. The result is not older than current. If no point is whole, damage is ignored, because waiting
 // would protect nothing.
-func OldestKept(points []backupapi.Point, current backupapi.Point, cutoffMs, pinned int64) backupapi.Point {
+//
+// A clock may have been wrong. A point with an old time therefore expires no earlier point that is still within the
+// retention. A point from after nowMs protects nothing, because it would stop all expiry until that time.
+func OldestKept(points []backupapi.Point, current backupapi.Point, cutoffMs, nowMs, pinned int64) backupapi.Point {
 	if len(points) == 0 {
 		return current
 	}
@@ -146,6 +149,9 @@ func OldestKept(points []backupapi.Point, current backupapi.Point, cutoffMs, pin
 		limit = min(limit, pinned)
 	}
 	for _, p := range points {
+		if p.Sequence >= current.Sequence && cutoffMs < p.TimeMs && p.TimeMs <= nowMs {
+			limit = min(limit, p.Sequence)
+		}
 		if p.Sequence > current.Sequence && (current.Sequence == 0 || p.Sequence <= limit && p.TimeMs <= cutoffMs) {
 			current = p
 		}
