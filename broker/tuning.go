@@ -32,7 +32,7 @@ type Tuning struct {
 	TailChunkBytes int64
 	// MetadataTrailingLen and MetadataTrailingBytes set how much metadata is retained behind a
 	// snapshot: Raft log entries for voters, and bytes of records for observers. A negative value
-	// retains nothing, so every lagging node receives the snapshot.
+	// retains no entry and only two batches of records, so lagging nodes receive the snapshot.
 	MetadataTrailingLen   int
 	MetadataTrailingBytes int64
 	// FirstLevel sets controller.Config.FirstLevel.

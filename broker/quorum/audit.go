@@ -179,5 +179,5 @@ func (f *feed) auditTrim(end, trailing int64, removed int) {
 	}
 	invariant.Check(uncovered == f.sinceSnap, "%d bytes follow the snapshot, but %d are counted", uncovered, f.sinceSnap)
 	invariant.Check(removed == 0 || f.start <= end, "the feed starts at offset %d, after the snapshot's end %d", f.start, end)
-	invariant.Check(f.bytes <= trailing || f.bytes == uncovered, "the feed retains %d bytes instead of %d", f.bytes, trailing)
+	invariant.Check(f.bytes <= trailing || f.bytes == uncovered || len(f.batches) <= trailingBatchesMin, "the feed retains %d bytes instead of %d", f.bytes, trailing)
 }

@@ -33,10 +33,14 @@ func (f *feed) append(a raftmeta.Applied) {
 	f.next = a.NextOffset
 }
 
+// trailingBatchesMin is the number of batches that a trim always retains. The record that confirms a starting broker's
+// fetch may cause a snapshot, which would otherwise remove the offset that the broker fetches, again and again.
+const trailingBatchesMin = 2
+
 // trim drops the oldest batches that a snapshot ending at end covers, but retains trailing bytes.
 func (f *feed) trim(end, trailing int64) {
 	n := 0
-	for n < len(f.batches) && f.batches[n].NextOffset <= end && f.bytes > trailing {
+	for n < len(f.batches)-trailingBatchesMin && f.batches[n].NextOffset <= end && f.bytes > trailing {
 		f.bytes -= int64(len(f.batches[n].Batch))
 		f.start, f.startEpoch = f.batches[n].NextOffset, f.batches[n].Epoch
 		n++

@@ -95,6 +95,10 @@ func TestFeedTrim(t *testing.T) {
 	if f.start != 8 || f.sinceSnap != 0 {
 		t.Fatalf("start %d, %d since: two batches trail", f.start, f.sinceSnap)
 	}
+	f.trim(10, 0)
+	if f.start != 8 {
+		t.Fatalf("start %d: a starting broker needs the last two batches", f.start)
+	}
 }
 
 // TestFetchExpires checks that a long poll times out.
