@@ -202,8 +202,8 @@ func (a *anomalies) maySkip(s observation, before, op *history.Op) bool {
 	switch {
 	case op.Read.Committed && maybeHidden(sent), a.compacted(a.p, sent, s.offset, op.Return):
 		return true
-	case s.offset < a.p.final.start && (a.during(history.EventDamage, a.p.key, 0, op.Return) || a.maybeCorrupt(a.p.key, op)):
-		return true // a repair drops deleted records
+	case a.droppedByRepair(a.p, s.offset, op):
+		return true
 	case a.excused(a.p, a.p.committed(), before.Invoke, max(op.Return, s.op.Return)):
 		return true // the offset may have been rewritten since
 	}

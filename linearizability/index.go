@@ -392,6 +392,11 @@ func (x *index) maybeCorrupt(part history.TopicPartition, op *history.Op) bool {
 	return x.during(history.EventFlip, part, 0, op.Return) || x.unrepaired(part, op.Invoke, op.Return)
 }
 
+// droppedByRepair reports whether a repair may have replaced a deleted record with an empty batch before a read.
+func (x *index) droppedByRepair(p *partition, offset int64, op *history.Op) bool {
+	return offset < p.final.start && (x.during(history.EventDamage, p.key, 0, op.Return) || x.maybeCorrupt(p.key, op))
+}
+
 // affects reports whether an event applies to p, either specifically or because it applies to all
 // partitions.
 func affects(event *history.Event, p *partition) bool {

@@ -259,7 +259,7 @@ func (c *logOrder) contiguous(op *history.Op) {
 		case want >= 0 && offset < want:
 			c.violation("disorder", []*history.Op{op}, "%s returned offset %d, expected %d", c.p, offset, want)
 			return
-		case want >= 0 && offset > want && !c.p.topic.Sparse:
+		case want >= 0 && offset > want && !c.p.topic.Sparse && !c.droppedByRepair(c.p, offset-1, op):
 			c.violation("gap", []*history.Op{op}, "%s returned offset %d, expected %d", c.p, offset, want)
 			return
 		}

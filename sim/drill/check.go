@@ -3,6 +3,7 @@ package drill
 import (
 	"fmt"
 	"maps"
+	"slices"
 )
 
 // contents is what a read_committed consumer finds in a restored cluster.
@@ -28,6 +29,24 @@ func (l *Ledger) check(c *contents, beganMs, storedMs int64) error {
 		}
 	}
 	return l.checkChain(c, beganMs, storedMs)
+}
+
+// checkPartial checks that a partial restore point has no record more often than it was written. Package truth
+// compares its logs with the history.
+func (l *Ledger) checkPartial(c *contents) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, n := range slices.Sorted(maps.Keys(c.chain)) {
+		if c.chain[n] > 1 || n >= len(l.chain) {
+			return fmt.Errorf("write %d of %d occurs %d times", n, len(l.chain), c.chain[n])
+		}
+	}
+	for _, n := range slices.Sorted(maps.Keys(c.pairs)) {
+		if c.pairs[n] > partitions || n >= len(l.pairs) {
+			return fmt.Errorf("transaction %d of %d has %d records", n, len(l.pairs), c.pairs[n])
+		}
+	}
+	return nil
 }
 
 func (w *write) precedes(ms int64) bool { return w.ackedMs != 0 && w.ackedMs < ms }

@@ -71,7 +71,9 @@ func (d *Driller) Drill(ctx context.Context, on world.Seams) {
 		return
 	}
 	c, err := d.restore(on, key, &broker.Restore{Store: d.Store.client(bucket, drillHost, on.Clock), AtMs: point.TimeMs, AllowPartial: point.Partial})
-	if err == nil && !point.Partial {
+	if err == nil && point.Partial {
+		err = d.Ledger.checkPartial(c)
+	} else if err == nil {
 		startedMs, storedMs := d.Store.span(cluster, point)
 		err = d.Ledger.check(c, startedMs, storedMs)
 	}
@@ -81,7 +83,7 @@ func (d *Driller) Drill(ctx context.Context, on world.Seams) {
 		return
 	}
 	if point.Partial {
-		on.Trace(fmt.Sprintf("partial restore point %d accepts writes", point.Sequence))
+		on.Trace(fmt.Sprintf("partial restore point %d has %d records", point.Sequence, len(c.chain)))
 		return
 	}
 	d.Passed++
@@ -107,7 +109,7 @@ func (d *Driller) choose(ctx context.Context, bucket *simstore.Bucket, nowMs int
 		newest[p.TimeMs] = p
 	}
 	points = slices.DeleteFunc(points, func(p backupapi.Point) bool {
-		return p != newest[p.TimeMs] || p.TimeMs < nowMs-d.RetentionMs && p != newestWhole
+		return p != newest[p.TimeMs] || p.TimeMs < nowMs-d.RetentionMs && p != newestWhole && !d.Store.keeps(p)
 	})
 	if len(points) == 0 {
 		return "", p, false
@@ -147,8 +149,12 @@ func (d *Driller) restore(on world.Seams, key broker.MasterKey, r *broker.Restor
 	case <-ctx.Done():
 		return nil, errors.New("the node did not start")
 	}
+	isolation := kgo.ReadCommitted()
+	if r.AllowPartial { // it may have hanging transactions
+		isolation = kgo.ReadUncommitted()
+	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(drillAddress), kgo.Dialer(world.Net{Network: network, Base: on.Net.Base}.Dial),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(retryPause), kgo.FetchMaxWait(retryPause))
+		kgo.FetchIsolationLevel(isolation), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(retryPause), kgo.FetchMaxWait(retryPause))
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +163,7 @@ func (d *Driller) restore(on world.Seams, key broker.MasterKey, r *broker.Restor
 	if err != nil {
 		return nil, err
 	}
-	return read(ctx, client, r.AllowPartial)
+	return read(ctx, client)
 }
 
 // resetRemoteSettings removes the cluster's limits for tiered reads. A restore point may have a brief value that stops them.
@@ -177,9 +183,8 @@ func resetRemoteSettings(ctx context.Context, admin *kadm.Client) error {
 	return err
 }
 
-// read appends a last record to each partition of the Ledger's topics, and consumes up to those. A partial
-// restore point may have hanging transactions, so it is not consumed.
-func read(ctx context.Context, client *kgo.Client, partial bool) (*contents, error) {
+// read appends a last record to each partition of the Ledger's topics, and consumes up to those.
+func read(ctx context.Context, client *kgo.Client) (*contents, error) {
 	const last = "last"
 	topics, err := kadm.NewClient(client).ListTopics(ctx)
 	if err != nil {
@@ -193,9 +198,6 @@ func read(ctx context.Context, client *kgo.Client, partial bool) (*contents, err
 			}
 			left++
 		}
-	}
-	if partial {
-		return nil, nil
 	}
 	client.AddConsumeTopics(chainTopic, soloTopic, tableTopic, pairsTopic)
 	c := &contents{chain: map[int]int{}, table: map[string]int{}, pairs: map[int]int{}}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
@@ -33,6 +34,8 @@ type Store struct {
 	stored map[string]int64
 	// started holds the true time at which each backup started, by the time of its restore point.
 	started map[int64]int64
+	// oldest is the sequence number of the oldest restore point that stays, or 0 if it is unknown.
+	oldest int64
 	// streak counts the whole restore points that were written since the last partial one, and since
 	// the last call of ResetStreak. Reading it is not a scheduling point.
 	streak atomic.Int64
@@ -91,11 +94,26 @@ func (s *Store) fault(host string, op simstore.Op, name string, nowMs int64) sim
 	return f
 }
 
-// Started records the start of a backup whose restore point would have a time. It needs TrueMs.
-func (s *Store) Started(timeMs int64) {
+// Emit receives the events of the cluster's nodes. It needs TrueMs.
+func (s *Store) Emit(e event.Event) {
+	switch e.Kind() {
+	case "backup-started":
+		timeMs := e.Attrs()[0].Value.Int64()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.started[timeMs] = cmp.Or(s.started[timeMs], s.TrueMs())
+	case "backup-expiring":
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.oldest = max(s.oldest, e.Attrs()[0].Value.Int64())
+	}
+}
+
+// keeps reports whether the cluster has announced neither the expiry of a restore point nor its damage.
+func (s *Store) keeps(p backupapi.Point) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.started[timeMs] = cmp.Or(s.started[timeMs], s.TrueMs())
+	return s.oldest > 0 && p.Sequence >= s.oldest && !p.Damaged
 }
 
 // span returns the true times at which the backup of a restore point started and was stored.

@@ -241,7 +241,7 @@ func changingDirectory(f *failure) bool {
 }
 
 // truncatingInMove holds if an elected replica cannot lead yet, because its truncation is not durable (rule
-// F3). The last step of a move between log directories holds back that truncation.
+// F3). A move between log directories holds back that truncation while it pauses the replica, which no event shows.
 func truncatingInMove(f *failure) bool {
 	started := f.latest("log-dir-move-started", f.node, f.at, f.attributes())
 	ended := min(f.next("log-dir-move-completed", f.node, started, f.attributes()), f.next("log-dir-move-abandoned", f.node, started, f.attributes()))

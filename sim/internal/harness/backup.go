@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/drill"
@@ -26,7 +27,7 @@ type driller = drill.Driller
 
 func resetStreak(d *driller) { d.Store.ResetStreak() }
 
-func backupStarted(d *driller, timeMs int64) { d.Store.Started(timeMs) }
+func showDriller(d *driller, e event.Event) { d.Store.Emit(e) }
 
 // attachDriller gives the drills the true time, and the lead of the nodes' clocks.
 func (r *run) attachDriller(d *driller) {
@@ -86,7 +87,6 @@ func (r *run) backsUp() bool {
 // drillOnce runs one drill. It waits for a whole restore point only if one is being written.
 func (r *run) drillOnce(d *drill.Driller) {
 	required, ended := d.Store.EndsWhole() && r.backsUp(), make(chan struct{})
-	d.Lapses = d.Lapses && !required // the newest point stays while backups are enabled
 	host := r.world.AddHost("last-drill", func(ctx context.Context, on world.Seams) error {
 		defer close(ended)
 		d.Drill(ctx, on)

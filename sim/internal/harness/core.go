@@ -2,7 +2,10 @@
 
 package harness
 
-import "github.com/moldau/moldau/disk/object/simstore"
+import (
+	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/disk/object/simstore"
+)
 
 // This file replaces backup.go in the core guest, which omits the client libraries that drills use.
 
@@ -11,7 +14,7 @@ type driller struct{}
 const omitted = "the core guest cannot run a scenario with libraries"
 
 func resetStreak(*driller)                       { panic(omitted) }
-func backupStarted(*driller, int64)              { panic(omitted) }
+func showDriller(*driller, event.Event)          { panic(omitted) }
 func (*run) attachDriller(*driller)              { panic(omitted) }
 func pointsOf(*driller) (*simstore.Bucket, bool) { panic(omitted) }
 func (*run) requireBackup(*driller)              { panic(omitted) }

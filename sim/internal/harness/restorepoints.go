@@ -60,15 +60,13 @@ func (s *Stage) interruptBackups(store *world.Store) {
 	}
 }
 
-// noteBackup informs the checkers of the start of a backup, because the time of its restore point may be skewed.
+// noteBackup informs the checkers of starts and expiries of backups, because the times of restore points may be skewed.
 func (r *run) noteBackup(e event.Event) {
-	if e.Kind() != "backup-started" {
-		return
+	if e.Kind() == "backup-started" {
+		r.ledger.BackupStarted(e.Attrs()[0].Value.Int64())
 	}
-	timeMs := e.Attrs()[0].Value.Int64()
-	r.ledger.BackupStarted(timeMs)
 	if r.plan.Driller != nil {
-		backupStarted(r.plan.Driller, timeMs)
+		showDriller(r.plan.Driller, e)
 	}
 }
 
