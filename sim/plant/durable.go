@@ -72,6 +72,11 @@ func narrowedAllowances() []Plant {
 			Edits: []Edit{{logdirPath + "background.go", "background.loop", "b.timer.Reset(tickInterval)\nb.workDue()", "b.timer.Reset(tickInterval)"}},
 		},
 		{
+			Name: "lost-entries-replayed", Scenario: "emptied-before-isr-expansion", Duration: 30 * time.Second, By: beliefs,
+			About: "a crash during the creation of a lost log replays its old journal entries, and the hole before them counts as intact",
+			Edits: []Edit{{logdirPath + "lostlogs.go", "Dir.retireLostEntries", "!d.foundLost", "d != nil"}},
+		},
+		{
 			Name: "shortened-epochs-trusted", Scenario: "storage-engine", By: beliefs,
 			About: "recovery trusts a leader epoch file that ends in the middle of an offset, and truncates an intact log",
 			Edits: []Edit{{logdirPath + "recovery/partition.go", "partition.readEpochs", `!bytes.HasSuffix(b, []byte("\n"))`, "!bytes.HasSuffix(b, nil)"}},

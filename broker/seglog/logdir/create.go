@@ -51,7 +51,10 @@ func (d *Dir) Create(specs []Spec) ([]*Partition, error) {
 	if err := d.register(parts); err != nil {
 		return nil, err
 	}
-	err = d.dropStaleCheckpoints(specs)
+	err = d.retireLostEntries()
+	if err == nil {
+		err = d.dropStaleCheckpoints(specs)
+	}
 	if err == nil {
 		err = durable.Parallel(len(parts), d.cfg.SyncLanes, func(i int) error { return d.checkNoPartitionDir(parts[i]) })
 	}

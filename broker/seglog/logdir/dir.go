@@ -41,6 +41,7 @@ type Dir struct {
 	noFiles      spaceWatch // for descriptors
 	files        vfs.FS     // for calls that may fail when descriptors run out
 	recoveryDone bool       // Open has finished recovery
+	foundLost    bool       // recovery has found a lost log
 
 	mu           sync.Mutex
 	parts        map[kafka.TopicPartition]*Partition // adopted and created partitions

@@ -1,8 +1,12 @@
 package logdir
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // Lost reports whether a partition is lost. A partition is lost if the marks show that it had
@@ -85,6 +89,25 @@ func (d *Dir) takeNames(specs []Spec) (others []kafka.TopicPartition) {
 	return others
 }
 
+// retireLostEntries ensures that recovery no longer replays the journal entries of lost logs. It would write them
+// into a new directory of the same log, and the old marks would vouch for the hole before them.
+func (d *Dir) retireLostEntries() error {
+	if !d.foundLost {
+		return nil
+	}
+	return d.background.call(func() error {
+		b := d.background
+		if b.unsynced == nil {
+			return nil
+		}
+		err := b.checkpoint(wantJournal | wantMarks)
+		if err == nil && b.unsynced != nil {
+			return cmp.Or(d.Err(), fmt.Errorf("empty the journal of %s: %w", d.cfg.Path, vfs.ErrNoSpace))
+		}
+		return err
+	})
+}
+
 // recordRecreated durably records that lost partitions restart as empty logs. Their directories
 // already exist. After a crash before this call they still count as damaged.
 func (d *Dir) recordRecreated(specs []Spec) error {
@@ -104,7 +127,7 @@ func (d *Dir) recordRecreated(specs []Spec) error {
 			d.background.marks.Remove(id)
 		}
 		wants := wantMarks
-		if d.background.unsynced != nil { // an old journal may hold the lost log's bytes
+		if d.background.unsynced != nil { // an old journal may hold the bytes of another log with the name
 			wants |= wantJournal
 		}
 		return d.background.checkpoint(wants)

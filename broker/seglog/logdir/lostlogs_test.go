@@ -1,7 +1,9 @@
 package logdir
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/broker/kafka"
@@ -182,6 +184,49 @@ func TestDeletedIsNotLost(t *testing.T) {
 	again(t, w, false, func(d *Dir) {
 		if d.Lost("t0", id) {
 			t.Error("a deleted partition is missed")
+		}
+	})
+}
+
+// The journal of the killed process has the last batch of the lost log. A crash while the log is created again must not
+// replay that batch into the empty directory, because the marks would then vouch for the hole before it.
+func TestCrashWhileALostLogIsCreated(t *testing.T) {
+	w := newWorld(t, memfs.New(), func(c *Config) { c.lazyJournal, c.DirectFilesMax = false, -1 })
+	w.open()
+	w.drain()
+	w.create(1, syncOptions())
+	l := w.logs[0]
+	for _, recycle := range []bool{true, false} {
+		l.append(1, 200)
+		l.awaitDurable()
+		if recycle {
+			_ = w.d.committer.call(func(c *committer) error { c.j.end(); return nil }) // the directory is open
+			w.checkpoint(true)
+		}
+	}
+	left := w.fs.(*memfs.FS).Clone()
+	err := errors.Join(w.d.Close(false, 0), left.RemoveAll(testRoot+"/t0-0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.fs, w.cfg.FS = left, left
+	var killed *memfs.FS
+	again(t, w, false, func(d *Dir) {
+		left.OnCall(func(c memfs.Call) error {
+			if c.Op == memfs.OpSync && strings.HasSuffix(c.Name, seglog.PartitionMetadataFile) {
+				killed = left.Clone()
+			}
+			return nil
+		})
+		_, err = d.Create([]Spec{{Topic: l.topic, ID: l.id, Options: syncOptions()}})
+	})
+	if err != nil || killed == nil {
+		t.Fatalf("the log was not created: %v", err)
+	}
+	w.fs, w.cfg.FS = killed, killed
+	again(t, w, false, func(d *Dir) {
+		if st := d.Recovered()[0].State; st.End != 0 || seglog.Classify(kafka.DurabilitySync, st.Evidence) != seglog.Damaged {
+			t.Errorf("recovery finds %+v, want an empty log that is damaged", st.Evidence)
 		}
 	})
 }

@@ -80,6 +80,7 @@ func (d *Dir) recover() error {
 		return err
 	}
 	d.brokerPrev, d.cleaned, d.lost, d.formerHW = found.BrokerEpoch, found.Cleaned, found.Lost, found.FormerWatermarks
+	d.foundLost = len(found.Lost) > 0
 	d.recovered = make([]Recovered, len(found.Logs))
 	for i := range found.Logs {
 		l := &found.Logs[i]
