@@ -101,7 +101,10 @@ func (t *tenure) noteAssignment(req *kmsg.SyncGroupRequest) {
 // wrongSync is like wrongBeat for a sync. A member must receive what the leader has assigned to it, or to
 // the static member that it has replaced.
 func (t *tenure) wrongSync(h *handled, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) string {
-	g := t.generations[req.Group]
+	g := h.generation
+	if g == nil || g.number != req.Generation {
+		g = t.generations[req.Group]
+	}
 	if resp.ErrorCode != 0 || g == nil || g.number != req.Generation || h.Groups[req.Group].Type == consumerGroup {
 		return ""
 	}

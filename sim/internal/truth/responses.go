@@ -21,6 +21,8 @@ type handled struct {
 	probe.Coordinator
 	timersMs int64
 	next     int64 // the log end offset
+	// generation is the latest of the group of a SyncGroup request. The group may be created again before the response.
+	generation *generation
 }
 
 // beat is a request of a member. typ is the type of group that the request requires, or "".
@@ -57,7 +59,7 @@ func (r *observer) Handling(req kmsg.Request) {
 		return
 	}
 	_, now, _ := r.source.Clock()
-	t.requests[req] = handled{r.source.Coordinator(), now, r.state.Next}
+	h := handled{Coordinator: r.source.Coordinator(), timersMs: now, next: r.state.Next}
 	if b, ok := beatOf(req); ok {
 		t.leaving[b.named] = t.leaving[b.named] || b.epoch < 0
 		if b.epoch == 0 && b.instance != nil {
@@ -72,9 +74,11 @@ func (r *observer) Handling(req kmsg.Request) {
 		}
 	case *kmsg.SyncGroupRequest:
 		t.noteAssignment(req)
+		h.generation = t.generations[req.Group]
 	case *kmsg.DeleteGroupsRequest, *kmsg.OffsetDeleteRequest:
 		t.deletions = append(t.deletions, req)
 	}
+	t.requests[req] = h
 }
 
 // checkResponse checks a response against the state before its request.
