@@ -139,10 +139,10 @@ func (t *appendTree) stable(highWatermark, at int64) int64 {
 }
 
 // removed reports whether a batch is missing from the log of a later leader that was elected by the given time.
-// An empty log ends at its start offset, which may be in the middle of the batch.
+// An emptied log continues at its start offset, which may be in the middle of the batch.
 func (t *appendTree) removed(b *batch, by int64) bool {
 	for _, leader := range t.log.Leaders {
-		if leader.Epoch > b.branch.epoch && leader.At <= by && (leader.End < b.End || t.before(leader.Branch, leader.End).at(b.Base) != b) {
+		if leader.Epoch > b.branch.epoch && leader.At <= by && (leader.End < b.End || t.before(leader.Branch, leader.End).at(b.End-1) != b) {
 			return true
 		}
 	}
