@@ -53,7 +53,7 @@ func (v *CleanView) Clean(j *CleanJob) (r CleanResult, err error) {
 			err = ErrChanged
 		}
 	}()
-	c := &cleaning{v: v, j: j, buf: make([]byte, bound.Of("cleaner.buffer-bytes", max(j.Buffer, cleanBufferMin), 64, 2048))}
+	c := v.newCleaning(j, v.Segments)
 	if r.End, err = c.index(); err != nil {
 		return r, err
 	}
@@ -100,8 +100,8 @@ func (v *CleanView) Clean(j *CleanJob) (r CleanResult, err error) {
 
 // Dead measures how much of the active segment compaction would remove.
 func (v *CleanView) Dead(j *CleanJob) (*compact.Dead, error) {
-	c := &cleaning{v: v, j: j, buf: make([]byte, bound.Of("cleaner.buffer-bytes", max(j.Buffer, cleanBufferMin), 64, 2048))}
 	last := len(v.Segments) - 1
+	c := v.newCleaning(j, v.Segments[last:])
 	aborted, err := v.Aborted(v.Segments[last].Base, v.Stable)
 	if err != nil {
 		return nil, err
@@ -131,6 +131,16 @@ type cleaning struct {
 
 	plain, out []byte // buffers for decrypted and encrypted batches
 	opened     bool   // a sealed batch was read
+}
+
+// newCleaning returns a job that reads segments. Its buffer is no larger than they need, because a small log is
+// scanned often, and the configured buffer may have many megabytes.
+func (v *CleanView) newCleaning(j *CleanJob, segments []seglog.Segment) *cleaning {
+	size := cleanBufferMin
+	for i := range segments {
+		size = max(size, int(min(segments[i].Size, int64(j.Buffer))))
+	}
+	return &cleaning{v: v, j: j, buf: make([]byte, bound.Of("cleaner.buffer-bytes", size, 64, 2048))}
 }
 
 // index finds the newest records and returns the offset up to which it has indexed.
