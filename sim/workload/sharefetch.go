@@ -72,7 +72,8 @@ func (m *sharer) prepare(s *shareSession, wanted []actor.Part) *shareExchange {
 	if m.Exact {
 		x.req.ShareAcquireMode = 1
 	}
-	if x.req.IsRenewAck = len(s.held) > 0 && m.Env.Chance(100); x.req.IsRenewAck {
+	x.req.IsRenewAck = len(s.held) > 0 && m.Env.Chance(100)
+	if x.req.IsRenewAck {
 		x.req.MaxWaitMillis, x.req.MinBytes, x.req.MaxBytes, x.req.MaxRecords = 0, 0, 0, 0
 	}
 	x.parts = slices.Clone(wanted)

@@ -46,7 +46,8 @@ func (u *makerUser) client(on world.Seams, more ...kgo.Opt) *kgo.Client {
 // repeat calls step until it succeeds.
 func (u *makerUser) repeat(on world.Seams, step func() error) (err error) {
 	for range makerAttempts {
-		if err = step(); err == nil || !on.Clock.Sleep(makerPatience, on.Life.Done()) {
+		err = step()
+		if err == nil || !on.Clock.Sleep(makerPatience, on.Life.Done()) {
 			break
 		}
 	}
