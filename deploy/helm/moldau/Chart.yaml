@@ -2,7 +2,7 @@ apiVersion: v2
 name: moldau
 description: A Kafka-compatible cluster with Schema Registry, Connect, SQL, a REST Proxy and a web console
 type: application
-version: 0.5.0
-appVersion: "0.5.0"
+version: 0.6.0
+appVersion: "0.6.0"
 kubeVersion: ">=1.27.0-0"
 keywords: [kafka, streaming]
