@@ -13,6 +13,8 @@ TARGETS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 EXPLORED := ./internal/simhook/guard ./broker/replica ./sim/explore
 # The variables that name the directories of other projects' test suites.
 OUTSIDE := KAFKA_TESTS KSQL_TESTS KARAPACE_SOURCE KAFKA_REST_OPENAPI DEBEZIUM_EXAMPLES STRIMZI_EXAMPLES
+# The commit of the latest release. The upgrade tests define it.
+LATEST_RELEASE = $(shell sed -n 's/.*LatestRelease *= "\(.*\)".*/\1/p' internal/testkit/node/released.go)
 FUZZTIME ?= 10s
 BENCH ?= .
 ARGS ?=
@@ -89,7 +91,7 @@ test-sim: sim-ci sim-race explore-ci
 test-all: sim-ci sim-race explore-ci compat ## all tests of all areas
 	@HEAVY_TESTS=1 .ci/test $(PACKAGES)
 
-check: ## a quick check of what changed since main: gofmt, go vet, tests, a few seeds
+check: ## a quick check of what changed since main: gofmt, density, go vet, tests, a few seeds, commit messages
 	@.ci/check
 
 cover: ## the statement coverage of each component by the tests of CI, including real processes (ONLY=rest,balancer)
@@ -127,10 +129,14 @@ karapace: ## run Karapace's integration tests against the Schema Registry and th
 
 ##@ Lint and generate
 
-lint: vet ## make vet, the policy tests, ESLint and tsc for the JavaScript, and mypy for the Python code
+lint: density vet ## make density, make vet, the policy tests, ESLint and tsc for the JavaScript, and mypy for the Python code
 	go test ./internal/lint
 	tools/js/lint
 	tools/python/lint
+
+density: ## check the width and the conditions of the Go and JavaScript lines that changed since the latest release (JS=0: only Go)
+	@cd tools && GOWORK=off go build -o ../bin/tools/density ./density
+	@bin/tools/density -base "$(LATEST_RELEASE)" $(if $(filter 0,$(JS)),-go-only)
 
 vet: bin/tools/staticcheck ## gofmt, go vet and staticcheck
 	@out=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$out" || { echo "these files need gofmt:"; echo "$$out"; exit 1; }

@@ -10,7 +10,7 @@ const globals = require('globals');
 const browserFiles = ['console/web/static/**', 'sim/internal/timeline/*.js', '**/*.html/*.js'];
 
 // Extracts the inline scripts of an HTML file. Leading newlines preserve the line numbers.
-const inlineScripts = {
+export const inlineScripts = {
   preprocess: (html) => [...html.matchAll(/<script>(.*?)<\/script>/gs)].map((match) => ({
     filename: 'script.js',
     text: html.slice(0, match.index).replace(/[^\n]/g, '') + match[1],
