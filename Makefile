@@ -69,7 +69,7 @@ test-long: ## the tests that make test shortens or omits: crash, upgrade, browse
 	@tests=$$(.ci/select shortened); .ci/test $$tests
 
 test-purego: ## the tests of the decompressors without assembly, as on arm64
-	go test -vet=off -tags purego ./broker/batch/...
+	go test -vet=off -tags purego ./broker/storage/batch/...
 
 verify: bin/tools/verify ## everything that CI does not run; samples the long steps by the commit (ONLY=area,kind,area/kind; SAMPLE=commit; FULL=1 runs all; PLAN=1 only prints)
 	@$(foreach name,$(OUTSIDE),$(if $($(name)),$(name)="$(abspath $($(name)))")) exec bin/tools/verify -only "$(ONLY)" -fuzztime $(FUZZTIME) \

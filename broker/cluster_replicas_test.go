@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/observe"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // unannounced disables controlled shutdown, so that a stop looks like a kill to the other nodes.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 

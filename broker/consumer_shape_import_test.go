@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/convert"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 )

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/internal/reseal"
@@ -13,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/raftmeta"
+	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 

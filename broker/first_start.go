@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/convert"
 	"github.com/moldau/moldau/broker/internal/historyid"
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // Restore selects the backup from which a new cluster is built. All nodes of that cluster need it

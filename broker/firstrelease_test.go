@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker"
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/osfs"
 	"github.com/moldau/moldau/internal/testkit/firstrelease"

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/faultfs"
 )
 

@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/group/behind"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // lag returns the lag that the group's coordinator reports, or nil if it reports none yet.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // A leader uses the same min.insync.replicas as the controller, even if its own properties have

@@ -7,9 +7,9 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // isStaleDir reports whether a log directory is a copy from before this broker's last start, or was

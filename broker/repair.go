@@ -7,8 +7,8 @@ import (
 	"github.com/moldau/moldau/broker/internal/repair"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // startRepair starts the scrubber and the repair of corrupt replicas. It requires the cleaner.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/faultfs"
 )

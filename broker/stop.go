@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/identity"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // close stops all started components in reverse order. If clean is set, it attempts a shutdown that

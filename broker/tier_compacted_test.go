@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // newCompactingPair returns a cluster with the compacted topic "t" on nodes 1 and 2. Only node 2 has a cleaner,

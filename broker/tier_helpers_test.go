@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker"
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/object/simstore"
 )

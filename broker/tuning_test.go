@@ -3,7 +3,7 @@ package broker
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 func TestTuningKeepsTheShareOfTheOpenFileLimit(t *testing.T) {

@@ -23,7 +23,7 @@ import (
 
 	"github.com/moldau/moldau/bench/load"
 	"github.com/moldau/moldau/bench/table"
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 //go:embed c/decode.c

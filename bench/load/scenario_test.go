@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // encode builds a batch of n records as a producer would, with the timestamps spread over an hour.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 func TestEventsAreJSON(t *testing.T) {

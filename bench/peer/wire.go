@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 

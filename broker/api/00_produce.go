@@ -7,17 +7,17 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/internal/validation"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/quota"
 	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // adminClientID is the client ID that may write to internal topics, as in Kafka. Tools that migrate

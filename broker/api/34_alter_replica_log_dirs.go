@@ -8,8 +8,8 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // alterReplicaLogDirs handles AlterReplicaLogDirs (key 34, KIP-113). It starts the moves and does

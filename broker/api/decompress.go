@@ -4,7 +4,7 @@ import (
 	"errors"
 	"runtime"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/base/preempt"
 )
 

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // A batch of a few megabytes does not wait for a very large batch and does not force a garbage

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/broker/buffer"
+	"github.com/moldau/moldau/broker/storage/buffer"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"math"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/buffer"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/buffer"
 )
 
 // zeros returns a small compressed batch with one record of the given size.

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/consumerread"
 	"github.com/moldau/moldau/broker/internal/tier/remote"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/storage/consumerread"
 )
 
 // This file serves the partitions of a fetch whose offsets are only in the object store.

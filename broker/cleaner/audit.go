@@ -1,7 +1,7 @@
 package cleaner
 
 import (
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/base/invariant"
 )
 

@@ -1,6 +1,6 @@
 package coord
 
-import "github.com/moldau/moldau/broker/batch"
+import "github.com/moldau/moldau/broker/storage/batch"
 
 // BatchBytesMin is the batch size that is always allowed, however small max.message.bytes is. It
 // ensures that the removal of a group or an offset can always be recorded.

@@ -3,9 +3,9 @@ package dump
 import (
 	"encoding/binary"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog/logdir/journal"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/journal"
 )
 
 const (

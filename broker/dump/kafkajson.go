@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 //go:embed kafkajson.txt

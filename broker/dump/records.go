@@ -3,10 +3,10 @@ package dump
 import (
 	"path"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // Topics whose records are decoded.

@@ -3,7 +3,7 @@ package dump
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // TestProducerThatAMarkerReopens covers a producer in moldau.marks that is followed by the

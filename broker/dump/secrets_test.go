@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // TestPasswordsAreNotDumped checks that a dump shows user names but nothing from which passwords

@@ -5,10 +5,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/net/transport"

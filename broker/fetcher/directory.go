@@ -3,7 +3,7 @@ package fetcher
 import (
 	"slices"
 
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // directory is a log directory that holds followers of the peer.

@@ -3,7 +3,7 @@ package fetcher
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/buffer"
+	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/clock/manual"
 )
 

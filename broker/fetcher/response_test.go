@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // TestCorruptRecordsAreFetchedAgain checks that invalid records delay only their own replica and

@@ -4,12 +4,12 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/internal/relay/bundle"
 	"github.com/moldau/moldau/broker/internal/relay/receive"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/internal/protocol/extension"
 )
 

@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/group/internal/classic"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // Config configures the group coordinator of one partition. The comments name the corresponding

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/classic"
 	"github.com/moldau/moldau/broker/group/internal/core"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // TestLongestNames checks that names of the maximum length survive a load, including in the one

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

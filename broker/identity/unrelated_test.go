@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/broker/seglog/logdir/durable"
-	"github.com/moldau/moldau/broker/seglog/logdir/journal"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/durable"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/memfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // Limits on one batch of metadata records. A larger change is wrapped in a metadata transaction and

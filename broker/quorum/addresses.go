@@ -11,9 +11,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // resolve returns the addresses of a server, most likely first. After a start, the image contains

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/base/longlock"
 )

@@ -3,8 +3,8 @@ package replica
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/buffer"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // BenchmarkProduce measures one idempotent batch of 16 KiB, from the request to its ack.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // image holds the metadata of the partition and the relevant metadata of the brokers.

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // Source identifies the partition of an event.

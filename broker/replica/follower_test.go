@@ -3,7 +3,7 @@ package replica
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // The leader sends each high watermark once, so a follower must adopt it even while it rolls a segment.

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // source turns fuzzed bytes into small numbers.

@@ -3,9 +3,9 @@ package replica
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // leaderOfTen returns a leader with ten committed records of 100 bytes. Broker 2 is the other replica.

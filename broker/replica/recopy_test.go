@@ -3,7 +3,7 @@ package replica
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // A follower has fetched 3 of 5 records when its leader replaces a segment.

@@ -3,9 +3,9 @@ package replica
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // TestManyProducersResumeInEmptyLog checks that each producer sends its first batch at most twice

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/cockroachdb/datadriven"
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/guard"
 )

@@ -3,8 +3,8 @@ package replica
 import (
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/internal/base/invariant"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // tieredReplica returns broker 1's replica of a tiered partition. Its disk has the committed offsets

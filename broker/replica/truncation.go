@@ -3,7 +3,7 @@ package replica
 import (
 	"fmt"
 
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )

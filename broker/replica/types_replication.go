@@ -1,9 +1,9 @@
 package replica
 
 import (
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // Position is the state that a follower sends to the leader in a fetch or a DurableReport.

@@ -3,8 +3,8 @@ package server
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/clock/manual"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/buffer"
+	"github.com/moldau/moldau/broker/storage/buffer"
 )
 
 // Request is one request on a connection. The Handler may use it until it has responded or called

@@ -5,13 +5,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/internal/simhook/probe"

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // CopyOf returns the log directory that holds the authoritative log of a replica, or nil if none

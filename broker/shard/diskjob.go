@@ -4,7 +4,7 @@ import (
 	"errors"
 	"runtime"
 
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // diskJob is work that blocks on a log directory's disk. Apply runs it on another goroutine,

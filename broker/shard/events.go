@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"strconv"
 
-	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/seal"
 )
 
 // CoordinatorLoadFailed reports that a coordinator could not be loaded. The load is retried unless

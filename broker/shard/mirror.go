@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

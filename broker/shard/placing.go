@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // placing is a replica that waits for its directory assignment. The broker reports the chosen log

@@ -5,10 +5,10 @@ import (
 
 	"time"
 
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // Produce is the part of a Produce request that one shard executes.

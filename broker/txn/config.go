@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // Config configures a Machine.

@@ -19,7 +19,7 @@ var (
 	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
 	handlers            = []string{"broker/api", "broker/internal/access", "broker/internal/fetchsession"}
 	stateMachines       = []string{"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
-	purePackages        = []string{"broker/batch", "broker/seglog", "broker/metarecord", "broker/metaimage", "broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/quota", "broker/internal/tenancy", "broker/internal/peerhealth", "broker/internal/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy", "broker/internal/relay/bundle", "broker/internal/relay/receive"}
+	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metarecord", "broker/metaimage", "broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/quota", "broker/internal/tenancy", "broker/internal/peerhealth", "broker/internal/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy", "broker/internal/relay/bundle", "broker/internal/relay/receive"}
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
 	doubles             = []string{"disk/simfs", "net/simnet", "clock/simclock", "disk/memfs", "disk/faultfs", "clock/manual", "disk/vfs/vfstest", "net/transport/transporttest", "clock/clocktest", "broker/quorum/quorumtest", "disk/object/simstore", "disk/object/objecttest"}
 )
@@ -37,7 +37,7 @@ var forbiddenImports = [...]importRule{
 		"a state machine must not depend on requests or connections, because it is model-checked and simulated without them"},
 	{stateMachines, []string{"broker/shard"},
 		"the shard drives the state machine; the model checker could not step a state machine that depends on its shard"},
-	{stateMachines, []string{"broker/seglog/logdir", "broker/raftmeta"},
+	{stateMachines, []string{"broker/storage/seglog/logdir", "broker/raftmeta"},
 		"a state machine returns the data to write, and learns from an event when it is durable"},
 	{purePackages, []string{"disk/vfs", "net/transport"},
 		"a pure package must not depend on files or connections"},
@@ -49,15 +49,15 @@ var forbiddenImports = [...]importRule{
 		"state machines interact only through the shard and through records, so that each can be tested alone"},
 	{[]string{"broker/group", "broker/txn", "broker/coord"}, []string{"broker/replica", "broker/controller"},
 		"a coordinator receives replayed records and append results, and must not depend on the log that stores them"},
-	{[]string{"broker/seglog"}, stateMachines,
+	{[]string{"broker/storage/seglog"}, stateMachines,
 		"the log only executes decisions that the state machines above it make"},
-	{[]string{"broker/seglog"}, []string{"broker/metaimage", "broker/metarecord"},
+	{[]string{"broker/storage/seglog"}, []string{"broker/metaimage", "broker/metarecord"},
 		"a log must be readable and recoverable without the cluster metadata"},
 	{handlers, []string{"broker/controller", "broker/quorum", "broker/raftmeta"},
 		"handlers reach the controller through its protocol, so that a local and a remote controller behave the same"},
 	{handlers, []string{"disk/vfs"},
 		"handlers read the log through the extents that a shard planned, never by path"},
-	{[]string{"broker/server"}, []string{"broker/shard", "broker/replica", "broker/controller", "broker/group", "broker/coord", "broker/metaimage", "broker/seglog"},
+	{[]string{"broker/server"}, []string{"broker/shard", "broker/replica", "broker/controller", "broker/group", "broker/coord", "broker/metaimage", "broker/storage/seglog"},
 		"the server only transports frames; the handlers interpret them"},
 	{[]string{"broker/shard"}, []string{"net/transport", "broker/server"},
 		"a shard that waits for a socket stalls all of its partitions"},

@@ -31,13 +31,13 @@ var layers = [...]struct {
 		"broker/internal/backup", "broker/courier", "broker/internal/prober", "broker/quorum/quorumtest",
 	}},
 	{"Requests", []string{
-		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/internal/consumerread", "broker/server", "broker/quorum",
+		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/storage/consumerread", "broker/server", "broker/quorum",
 		"broker/uplink", "broker/fetcher", "broker/internal/relay", "broker/internal/share/leader", "broker/internal/repair",
 		"broker/internal/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
 	}},
 	{"Shards and storage", []string{
-		"broker/shard", "broker/cleaner", "broker/seglog/logdir", "broker/raftmeta", "broker/identity",
-		"broker/metaimage/published", "broker/internal/keyring", "broker/internal/reseal", "broker/internal/tail", "broker/internal/witness",
+		"broker/shard", "broker/cleaner", "broker/storage/seglog/logdir", "broker/raftmeta", "broker/identity",
+		"broker/metaimage/published", "broker/internal/keyring", "broker/internal/reseal", "broker/storage/tail", "broker/storage/witness",
 	}},
 	{"State machines", []string{
 		"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/quota",
@@ -45,9 +45,9 @@ var layers = [...]struct {
 		"broker/internal/telemetry", "broker/internal/keystate", "broker/internal/peerhealth", "broker/internal/relay/bundle", "broker/internal/relay/receive",
 	}},
 	{"Broker data", []string{
-		"broker/seglog", "broker/batch", "broker/metaimage", "broker/metarecord", "broker/config",
-		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/internal/seal", "broker/internal/responsemem", "broker/sasl",
-		"broker/event", "broker/buffer", "broker/kafka", "broker/internal/historyid", "broker/internal/leaderracks",
+		"broker/storage/seglog", "broker/storage/batch", "broker/metaimage", "broker/metarecord", "broker/config",
+		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/storage/seal", "broker/storage/responsemem", "broker/sasl",
+		"broker/event", "broker/storage/buffer", "broker/kafka", "broker/internal/historyid", "broker/internal/leaderracks",
 	}},
 	{"I/O and protocols", []string{
 		"disk", "net", "clock/sysclock", "clock/simclock", "clock/manual", "clock/clocktest", "acl", "audit",

@@ -210,7 +210,7 @@ func (s *Source) finding(node ast.Node, format string, args ...any) Finding {
 	return Finding{Pos: s.Fset.Position(node.Pos()), Text: fmt.Sprintf(format, args...)}
 }
 
-// relPath returns a package's path relative to the repository, such as "broker/batch", or "." for
+// relPath returns a package's path relative to the repository, such as "broker/storage/batch", or "." for
 // the root.
 func relPath(path string) string {
 	if path == ModulePath {

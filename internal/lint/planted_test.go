@@ -177,8 +177,8 @@ func TestDocsFindsMissingComments(t *testing.T) {
 
 // TestModulesFindsThem checks that Modules returns some modules for the binary.
 func TestModulesFindsThem(t *testing.T) {
-	modules, err := lint.Modules(root, "./broker/batch")
+	modules, err := lint.Modules(root, "./broker/storage/batch")
 	if err != nil || !slices.Contains(modules, "github.com/klauspost/compress") {
-		t.Errorf("broker/batch is made of %v, %v", modules, err)
+		t.Errorf("broker/storage/batch is made of %v, %v", modules, err)
 	}
 }

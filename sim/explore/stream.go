@@ -2,7 +2,7 @@ package explore
 
 import (
 	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // A stream's responses are delayed messages, so several can be in flight. Unlike on a connection, they can

@@ -18,7 +18,7 @@ func aimed() []Plant {
 		{
 			Name: "cleaning-fails-after-retention", Scenario: "compaction", By: []string{"beliefs"},
 			About: "the cleaner abandons a log if retention deletes a segment that it is about to read",
-			Edits: []Edit{{"broker/seglog/logdir/cleanview.go", "CleanView.unlessChanged", "(v.outdated() || !slices.Contains(v.p.segments(), v.segs[i]))", "v.outdated() && slices.Contains(v.segs, v.segs[i])"}},
+			Edits: []Edit{{"broker/storage/seglog/logdir/cleanview.go", "CleanView.unlessChanged", "(v.outdated() || !slices.Contains(v.p.segments(), v.segs[i]))", "v.outdated() && slices.Contains(v.segs, v.segs[i])"}},
 		},
 		{
 			Name: "follower-serves-old-epochs", Scenario: "cluster", By: []string{"log-order", "lookups", "retention", "beliefs"},

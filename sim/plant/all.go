@@ -34,12 +34,12 @@ func single() []Plant {
 		{
 			Name: "recovery-without-crc", Scenario: "recovery", By: []string{"log-order"},
 			About: "recovery keeps batches with a wrong checksum",
-			Edits: []Edit{{"broker/seglog/scan.go", "Scanner.Step", "if err := batch.CheckCRC(b); err != nil {", "if err := batch.CheckCRC(b); err != nil && len(b) == 0 {"}},
+			Edits: []Edit{{"broker/storage/seglog/scan.go", "Scanner.Step", "if err := batch.CheckCRC(b); err != nil {", "if err := batch.CheckCRC(b); err != nil && len(b) == 0 {"}},
 		},
 		{
 			Name: "duplicates-forgotten", Scenario: "idempotent", By: []string{"idempotence", "log-order"},
 			About: "the producers' latest batches are forgotten across a restart",
-			Edits: []Edit{{"broker/seglog/log.go", "NewLog", "NewProducerTable(cfg.ProducersMax, st.Producers)", "NewProducerTable(cfg.ProducersMax, nil)"}},
+			Edits: []Edit{{"broker/storage/seglog/log.go", "NewLog", "NewProducerTable(cfg.ProducersMax, st.Producers)", "NewProducerTable(cfg.ProducersMax, nil)"}},
 		},
 		{
 			Name: "fetch-above-high-watermark", Scenario: "journal-power", By: []string{"log-order"},
@@ -49,15 +49,15 @@ func single() []Plant {
 		{
 			Name: "index-search-off-by-one", Scenario: "mixed", By: []string{"log-order"},
 			About: "the offset index search may end one entry too far",
-			Edits: []Edit{{"broker/seglog/index.go", "SearchIndex", "return at(i).Offset > offset })", "return at(i).Offset > offset+1 })"}},
+			Edits: []Edit{{"broker/storage/seglog/index.go", "SearchIndex", "return at(i).Offset > offset })", "return at(i).Offset > offset+1 })"}},
 		},
 		{
 			Name: "truncation-too-far", Scenario: "recovery", By: []string{"log-order", "beliefs", "liveness"},
 			About: "recovery truncates the last valid batch together with a torn one",
 			Edits: []Edit{
-				{"broker/seglog/scan.go", "Scanner", "segment Segment", "segment Segment\nbefore *Scanner"},
-				{"broker/seglog/scan.go", "Scanner.Batch", "r := Scanned{Batch: *b}", "before := *s\ns.before = &before\nr := Scanned{Batch: *b}"},
-				{"broker/seglog/scan.go", "Scanner.cut", ") *CutError {", ") *CutError {\nif s.before != nil {\n*s = *s.before\n}\n"},
+				{"broker/storage/seglog/scan.go", "Scanner", "segment Segment", "segment Segment\nbefore *Scanner"},
+				{"broker/storage/seglog/scan.go", "Scanner.Batch", "r := Scanned{Batch: *b}", "before := *s\ns.before = &before\nr := Scanned{Batch: *b}"},
+				{"broker/storage/seglog/scan.go", "Scanner.cut", ") *CutError {", ") *CutError {\nif s.before != nil {\n*s = *s.before\n}\n"},
 			},
 		},
 		{
@@ -76,25 +76,25 @@ func single() []Plant {
 		{
 			Name: "old-epoch-accepted", Scenario: "idempotent", By: []string{"idempotence"},
 			About: "a batch from an old producer epoch is appended",
-			Edits: []Edit{{"broker/seglog/producers.go", "ProducerTable.Check", "c.Verdict = InvalidEpoch", "c.Verdict = Accept"}},
+			Edits: []Edit{{"broker/storage/seglog/producers.go", "ProducerTable.Check", "c.Verdict = InvalidEpoch", "c.Verdict = Accept"}},
 		},
 		{
 			Name: "format-of-its-own", Scenario: "topic-config-changes", By: []string{"log-order", "liveness"},
 			About: "snappy block lengths are both written and read in the wrong byte order",
 			Edits: []Edit{
-				{"broker/batch/snappy.go", "Codecs.decompressSnappy", "n := binary.BigEndian.Uint32(src)", "n := binary.LittleEndian.Uint32(src)"},
-				{"broker/batch/snappy.go", "appendXerial", "binary.BigEndian.PutUint32(dst[at:], uint32(n))", "binary.LittleEndian.PutUint32(dst[at:], uint32(n))"},
+				{"broker/storage/batch/snappy.go", "Codecs.decompressSnappy", "n := binary.BigEndian.Uint32(src)", "n := binary.LittleEndian.Uint32(src)"},
+				{"broker/storage/batch/snappy.go", "appendXerial", "binary.BigEndian.PutUint32(dst[at:], uint32(n))", "binary.LittleEndian.PutUint32(dst[at:], uint32(n))"},
 			},
 		},
 		{
 			Name: "checkpoint-before-data", Scenario: "journal-hang", By: []string{"log-order", "anomalies", "beliefs"},
 			About: "the marks record an end offset that is not durable yet",
-			Edits: []Edit{{"broker/seglog/logdir/marks.go", "background.checkpoint", "if err := d.committer.call(func(*committer) error { return nil }); err != nil {", "if err := error(nil); err != nil {"}},
+			Edits: []Edit{{"broker/storage/seglog/logdir/marks.go", "background.checkpoint", "if err := d.committer.call(func(*committer) error { return nil }); err != nil {", "if err := error(nil); err != nil {"}},
 		},
 		{
 			Name: "journal-recycled-too-soon", Scenario: "journal-power", By: []string{"log-order"},
 			About: "journal blocks are reused before their segments are synced",
-			Edits: []Edit{{"broker/seglog/logdir/marks.go", "background.checkpoint", "if err := d.syncRecycled(blocks); err != nil {", "if err := d.syncRecycled(nil); err != nil {"}},
+			Edits: []Edit{{"broker/storage/seglog/logdir/marks.go", "background.checkpoint", "if err := d.syncRecycled(blocks); err != nil {", "if err := d.syncRecycled(nil); err != nil {"}},
 		},
 		{
 			Name: "dead-member-stays", Scenario: "groups", By: []string{"groups"},
@@ -109,7 +109,7 @@ func single() []Plant {
 		{
 			Name: "append-time", Scenario: "mixed", By: []string{"log-order"},
 			About: "LogAppendTime timestamps are an hour late",
-			Edits: []Edit{{"broker/batch/rewrite.go", "validation.finish", "stored, info.MaxTimestampDelta = v.now, 0", "stored, info.MaxTimestampDelta = v.now+3_600_000, 0"}},
+			Edits: []Edit{{"broker/storage/batch/rewrite.go", "validation.finish", "stored, info.MaxTimestampDelta = v.now, 0", "stored, info.MaxTimestampDelta = v.now+3_600_000, 0"}},
 		},
 		{
 			Name: "commit-before-write", Scenario: "groups", By: []string{"groups", "registers", "beliefs"},
@@ -119,12 +119,12 @@ func single() []Plant {
 		{
 			Name: "retention-too-early", Scenario: "retention", By: []string{"retention"},
 			About: "segments are deleted at half of the retention time",
-			Edits: []Edit{{"broker/seglog/retention.go", "Log.expired", "nowWall-timestamp(n) > retentionMs", "nowWall-timestamp(n) > retentionMs/2"}},
+			Edits: []Edit{{"broker/storage/seglog/retention.go", "Log.expired", "nowWall-timestamp(n) > retentionMs", "nowWall-timestamp(n) > retentionMs/2"}},
 		},
 		{
 			Name: "retention-below-size", Scenario: "retention", By: []string{"retention"},
 			About: "a segment is deleted although the log then falls below the retention size",
-			Edits: []Edit{{"broker/seglog/retention.go", "Log.expired", "surplus >= s.Size", "surplus > 0"}},
+			Edits: []Edit{{"broker/storage/seglog/retention.go", "Log.expired", "surplus >= s.Size", "surplus > 0"}},
 		},
 	}
 }

@@ -14,17 +14,17 @@ func beliefs() []Plant {
 		{
 			Name: "coordinator-epoch-forgotten", Scenario: "transactions", By: by,
 			About: "a restarted replica forgets which coordinator wrote each producer's last marker",
-			Edits: []Edit{{"broker/seglog/producer.go", "producerOf", "= e.CoordinatorEpoch, e.Timestamp,", "= -1, e.Timestamp,"}},
+			Edits: []Edit{{"broker/storage/seglog/producer.go", "producerOf", "= e.CoordinatorEpoch, e.Timestamp,", "= -1, e.Timestamp,"}},
 		},
 		{
 			Name: "truncated-marker-stays", Scenario: "unclean-transactions", By: append(by, "anomalies"),
 			About: "a truncation does not reopen a transaction whose marker was below the high watermark",
-			Edits: []Edit{{"broker/seglog/logdir/truncateproducers.go", "cachesState", "e.Reopens.FirstTxnOffset >= end {\nreturn false", "e.Reopens.FirstTxnOffset >= end {\nreturn e.Reopens == nil"}},
+			Edits: []Edit{{"broker/storage/seglog/logdir/truncateproducers.go", "cachesState", "e.Reopens.FirstTxnOffset >= end {\nreturn false", "e.Reopens.FirstTxnOffset >= end {\nreturn e.Reopens == nil"}},
 		},
 		{
 			Name: "sleeping-producer-cleaned", Scenario: "compacted-replicas", By: append(by, "idempotence"),
 			About: "the cleaner removes the last batch of an idle producer, so a replica that copies the log does not know the producer",
-			Edits: []Edit{{"broker/seglog/compact/filter.go", "Filter.drop", "if f.isLast(h) {", "if f.isLast(h) && h.IsTransactional() {"}},
+			Edits: []Edit{{"broker/storage/seglog/compact/filter.go", "Filter.drop", "if f.isLast(h) {", "if f.isLast(h) && h.IsTransactional() {"}},
 		},
 		{
 			Name: "refilled-log-continues", Scenario: "compacted-disk-lost", Duration: 30 * time.Second, By: append(by, "log-order"),
@@ -34,7 +34,7 @@ func beliefs() []Plant {
 		{
 			Name: "tombstones-stay", Scenario: "compaction", By: by,
 			About: "the cleaner never removes an expired tombstone",
-			Edits: []Edit{{"broker/seglog/compact/filter.go", "Filter.keeps", "!f.rules.Tail && cleaned && f.expires(", "f.rules.Tail && f.rules.End < 0 && cleaned && f.expires("}},
+			Edits: []Edit{{"broker/storage/seglog/compact/filter.go", "Filter.keeps", "!f.rules.Tail && cleaned && f.expires(", "f.rules.Tail && f.rules.End < 0 && cleaned && f.expires("}},
 		},
 		{
 			Name: "open-id-expires", Scenario: "id-expiry", By: append(by, "liveness", "transactions"),
@@ -44,7 +44,7 @@ func beliefs() []Plant {
 		{
 			Name: "open-producer-expires", Scenario: "id-expiry", By: append(by, "liveness", "anomalies", "transactions"),
 			About: "a partition forgets an idle producer although its transaction is open",
-			Edits: []Edit{{"broker/seglog/producers.go", "ProducerTable.Expire", "p.settled() && p.timestamp <= wall", "p.timestamp <= wall"}},
+			Edits: []Edit{{"broker/storage/seglog/producers.go", "ProducerTable.Expire", "p.settled() && p.timestamp <= wall", "p.timestamp <= wall"}},
 		},
 	}
 }

@@ -11,7 +11,7 @@ func bounds() []Plant {
 		{
 			Name: "sequence-does-not-wrap", Scenario: "idempotent", By: []string{"idempotence", "liveness"},
 			About: "a batch with sequence 0 is rejected after a batch that ends with the largest sequence",
-			Edits: []Edit{{"broker/seglog/producers.go", "producer.inSequence", "b.BaseSequence == 0 && last == math.MaxInt32", "b.BaseSequence == 0 && last == math.MinInt32"}},
+			Edits: []Edit{{"broker/storage/seglog/producers.go", "producer.inSequence", "b.BaseSequence == 0 && last == math.MaxInt32", "b.BaseSequence == 0 && last == math.MinInt32"}},
 		},
 	}
 }

@@ -3,7 +3,7 @@ package plant
 // compaction returns the bugs in the log cleaner and in the swap of cleaned segments.
 func compaction() []Plant {
 	by := []string{"log-order", "anomalies", "liveness"}
-	const compact, logdir = "broker/seglog/compact/", "broker/seglog/logdir/"
+	const compact, logdir = "broker/storage/seglog/compact/", "broker/storage/seglog/logdir/"
 	return []Plant{
 		{
 			Name: "newest-is-compacted", Scenario: "compaction", By: by,
@@ -31,7 +31,7 @@ func compaction() []Plant {
 		{
 			Name: "as-old-as-its-first-record", Scenario: "compaction", By: []string{"retention", "log-order", "anomalies"},
 			About: "compact,delete deletes a cleaned segment as soon as its first record expires",
-			Edits: []Edit{{"broker/seglog/retention.go", "Log.Exchanged", "l.segments = slices.Concat(l.segments[:i], []Segment{now}", "now.MaxTimestamp = now.FirstTimestamp\nl.segments = slices.Concat(l.segments[:i], []Segment{now}"}},
+			Edits: []Edit{{"broker/storage/seglog/retention.go", "Log.Exchanged", "l.segments = slices.Concat(l.segments[:i], []Segment{now}", "now.MaxTimestamp = now.FirstTimestamp\nl.segments = slices.Concat(l.segments[:i], []Segment{now}"}},
 		},
 		{
 			Name: "keys-half-compared", Scenario: "compaction", By: by,
@@ -79,7 +79,7 @@ func compaction() []Plant {
 		{
 			Name: "stuck-in-a-cleaned-batch", Scenario: "compacted-replicas", By: []string{"liveness", "log-order", "beliefs"},
 			About: "a returning follower cannot resume in the middle of a batch that its leader has cleaned",
-			Edits: []Edit{{"broker/seglog/follows.go", "Log.joinCleaned", "if b.BaseOffset >= l.next ||", "if b.BaseOffset >= 0 ||"}},
+			Edits: []Edit{{"broker/storage/seglog/follows.go", "Log.joinCleaned", "if b.BaseOffset >= l.next ||", "if b.BaseOffset >= 0 ||"}},
 		},
 		{
 			Name: "idle-segment-not-compacted", Scenario: "compaction", By: []string{"deadlines"},
@@ -89,12 +89,12 @@ func compaction() []Plant {
 		{
 			Name: "empty-value-is-tombstone", Scenario: "compaction", By: []string{"beliefs"},
 			About: "the cleaner removes a record with an empty value like a tombstone",
-			Edits: []Edit{{"broker/seglog/compact/filter.go", "Filter.keeps", "if r.Value != nil ||", "if len(r.Value) > 0 ||"}},
+			Edits: []Edit{{"broker/storage/seglog/compact/filter.go", "Filter.keeps", "if r.Value != nil ||", "if len(r.Value) > 0 ||"}},
 		},
 		{
 			Name: "cleaner-drops-codec", Scenario: "compaction", By: []string{"beliefs"},
 			About: "the cleaner writes the remaining records of a compressed batch without compression",
-			Edits: []Edit{{"broker/batch/selection.go", "Codecs.AppendSelected", "shift := int64(0)", "shift := int64(0)\nh.Attributes &^= 7"}},
+			Edits: []Edit{{"broker/storage/batch/selection.go", "Codecs.AppendSelected", "shift := int64(0)", "shift := int64(0)\nh.Attributes &^= 7"}},
 		},
 	}
 }

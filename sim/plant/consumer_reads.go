@@ -3,7 +3,7 @@ package plant
 // consumerReads returns the directed bugs in the selection of the batches that consumers receive. The
 // simulated clients tolerate most of them, but several real clients do not.
 func consumerReads() []Plant {
-	const dir = "broker/internal/consumerread/"
+	const dir = "broker/storage/consumerread/"
 	shapes := []string{"TestConsumerResponsesHaveKafkasShape"}
 	return []Plant{
 		{

@@ -2,7 +2,7 @@ package plant
 
 // dirMoves returns the bugs in moves between log directories.
 func dirMoves() []Plant {
-	const logdir = "broker/seglog/logdir/"
+	const logdir = "broker/storage/seglog/logdir/"
 	by := []string{"log-order", "liveness", "anomalies", "idempotence", "retention"}
 	return []Plant{
 		{

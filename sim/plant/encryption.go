@@ -3,7 +3,7 @@ package plant
 // encryption returns the bugs in encryption at rest.
 func encryption() []Plant {
 	const (
-		seal    = "broker/internal/seal/"
+		seal    = "broker/storage/seal/"
 		keyring = "broker/internal/keyring/"
 	)
 	by := []string{"liveness"}
@@ -16,12 +16,12 @@ func encryption() []Plant {
 		{
 			Name: "sealed-tombstones-stay", Scenario: "encryption", By: []string{"beliefs"},
 			About: "the tombstones and markers of an encrypted log never expire",
-			Edits: []Edit{{"broker/seglog/logdir/clean.go", "CleanView.Clean", "Tail: j.Tail, Away:", "Tail: j.Tail || c.opened, Away:"}},
+			Edits: []Edit{{"broker/storage/seglog/logdir/clean.go", "CleanView.Clean", "Tail: j.Tail, Away:", "Tail: j.Tail || c.opened, Away:"}},
 		},
 		{
 			Name: "cleaner-not-sealed", Scenario: "encryption", By: by,
 			About: "the log cleaner writes the retained records in plaintext",
-			Edits: []Edit{{"broker/seglog/logdir/reseal.go", "cleaning.sealed", "keys.Active() || c.opened {", "keys.Active() && !c.opened {"}},
+			Edits: []Edit{{"broker/storage/seglog/logdir/reseal.go", "cleaning.sealed", "keys.Active() || c.opened {", "keys.Active() && !c.opened {"}},
 		},
 		{
 			Name: "nonce-reused", Scenario: "encryption", By: by,

@@ -72,7 +72,7 @@ type sent struct {`},
 			// its next transaction, and ends that transaction with the previous outcome.
 			Name: "kafka-19446", Scenario: "transactions",
 			About: "a late marker of the previous transaction ends the open transaction",
-			Edits: []Edit{{"broker/seglog/producers.go", "ProducerTable.Check", ", b.OwnEpoch && b.ProducerEpoch == p.epoch && p.txnFirst >= 0:", ":"}},
+			Edits: []Edit{{"broker/storage/seglog/producers.go", "ProducerTable.Check", ", b.OwnEpoch && b.ProducerEpoch == p.epoch && p.txnFirst >= 0:", ":"}},
 		},
 		{
 			// A producer requests its next epoch, the response is lost, and the coordinator moves. The
@@ -112,7 +112,7 @@ type sent struct {`},
 			// when other records reach its offset, so the batch is lost.
 			Name: "kafka-6683", Scenario: "storage-engine",
 			About: "a batch stays in its producer's cache after its append has failed",
-			Edits: []Edit{{"broker/seglog/undo.go", "ProducerTable.restore", "p := u.prev", `p := u.prev
+			Edits: []Edit{{"broker/storage/seglog/undo.go", "ProducerTable.restore", "p := u.prev", `p := u.prev
 		if now := t.producers[u.id]; now != nil && now.epoch == p.epoch {
 			p.n, p.batches, p.run = now.n, now.batches, now.run
 		}`}},
@@ -160,7 +160,7 @@ type sent struct {`},
 			// that the producer added but never wrote to. The transaction never completes.
 			Name: "redpanda-ff95615c", Scenario: "id-expiry",
 			About: "a partition rejects the commit marker of an unknown producer",
-			Edits: []Edit{{"broker/seglog/producers.go", "ProducerTable.Check", "return Check{Unknown: true}", `if b.Marker == MarkerCommit {
+			Edits: []Edit{{"broker/storage/seglog/producers.go", "ProducerTable.Check", "return Check{Unknown: true}", `if b.Marker == MarkerCommit {
 			return Check{Verdict: InvalidTxn}
 		}
 		return Check{Unknown: true}`}},
@@ -171,8 +171,8 @@ type sent struct {`},
 			Name: "kafka-6003", Scenario: "id-expiry",
 			About: "a follower rejects a batch from an unknown producer unless its sequence number is 0",
 			Edits: []Edit{
-				{"broker/seglog/follower.go", "Log.checkFollower", "next, epoch := l.next, l.EpochBefore(l.next)", "next, epoch := l.next, l.EpochBefore(l.next)\nseen := map[int64]bool{}"},
-				{"broker/seglog/follower.go", "Log.checkFollower", "b := &batches[i]", `b := &batches[i]
+				{"broker/storage/seglog/follower.go", "Log.checkFollower", "next, epoch := l.next, l.EpochBefore(l.next)", "next, epoch := l.next, l.EpochBefore(l.next)\nseen := map[int64]bool{}"},
+				{"broker/storage/seglog/follower.go", "Log.checkFollower", "b := &batches[i]", `b := &batches[i]
 		if b.BaseSequence > 0 && !seen[b.ProducerID] && l.producers.Check(b, false).Unknown {
 			return fmt.Errorf("append at %d: unknown producer %d starts at sequence %d", next, b.ProducerID, b.BaseSequence)
 		}

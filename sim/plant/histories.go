@@ -97,7 +97,7 @@ func Histories() []Plant {
 		{
 			Name: "history-kip-360", Scenario: "retry-after-deletion", By: []string{"log-order", "idempotence"},
 			About: "a producer's state is deleted with its last records",
-			Edits: []Edit{{"broker/seglog/log.go", "Log.SetLogStart", "l.below = l.epochs.EpochOf(offset - 1)", "l.below = l.epochs.EpochOf(offset - 1)\nfor id, p := range l.producers.producers {\nif p.lastOffset() < offset {\ndelete(l.producers.producers, id)\n}\n}"}},
+			Edits: []Edit{{"broker/storage/seglog/log.go", "Log.SetLogStart", "l.below = l.epochs.EpochOf(offset - 1)", "l.below = l.epochs.EpochOf(offset - 1)\nfor id, p := range l.producers.producers {\nif p.lastOffset() < offset {\ndelete(l.producers.producers, id)\n}\n}"}},
 		},
 		{
 			Name: "history-kip-360-elsewhere", Scenario: "retry-on-new-leader", By: []string{"log-order", "idempotence"},
@@ -112,12 +112,12 @@ func Histories() []Plant {
 		{
 			Name: "history-kafka-3968", Scenario: "power-loss-after-roll", By: []string{"log-order", "liveness"},
 			About: "a new segment's data is synced, but its directory entry is not",
-			Edits: []Edit{{"broker/seglog/logdir/committer.go", "Dir.syncSegment", "if err = d.disk.SyncDir(s.p.path(), entry); err == nil {", "if err == nil {"}},
+			Edits: []Edit{{"broker/storage/seglog/logdir/committer.go", "Dir.syncSegment", "if err = d.disk.SyncDir(s.p.path(), entry); err == nil {", "if err == nil {"}},
 		},
 		{
 			Name: "history-fsyncgate", Scenario: "sync-error-once", By: order,
 			About: "a failed sync is retried, and the success of the retry is trusted",
-			Edits: []Edit{{"broker/seglog/logdir/durable/files.go", "Files.Sync", "if err := f.Sync(); err != nil {", "if err := f.Sync(); err != nil && f.Sync() != nil {"}},
+			Edits: []Edit{{"broker/storage/seglog/logdir/durable/files.go", "Files.Sync", "if err := f.Sync(); err != nil {", "if err := f.Sync(); err != nil && f.Sync() != nil {"}},
 		},
 	}
 }

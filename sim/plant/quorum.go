@@ -32,7 +32,7 @@ func quorum() []Plant {
 		{
 			Name: "followers-forget-producers", Scenario: "rolling-kills", By: []string{"idempotence", "log-order", "beliefs"},
 			About: "a follower does not track the producers' latest batches, and accepts duplicates as the leader",
-			Edits: []Edit{{"broker/seglog/follower.go", "Log.AppendFollower", "l.addBatch(&op.Append, &batches[i])", "b := batches[i]\nb.ProducerID = -1\nl.addBatch(&op.Append, &b)"}},
+			Edits: []Edit{{"broker/storage/seglog/follower.go", "Log.AppendFollower", "l.addBatch(&op.Append, &batches[i])", "b := batches[i]\nb.ProducerID = -1\nl.addBatch(&op.Append, &b)"}},
 		},
 		{
 			Name: "coordinator-loads-committed", Scenario: "power-loss-all", By: []string{"groups", "registers"},

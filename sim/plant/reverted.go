@@ -96,17 +96,17 @@ func reverted() []Plant {
 		{
 			Name: "producer-expires-before-marker", Scenario: "storage-engine",
 			About: "a producer expires while its last marker is uncommitted",
-			Edits: []Edit{{"broker/seglog/producer.go", "producer.settled", "&& p.reopens == nil", ""}},
+			Edits: []Edit{{"broker/storage/seglog/producer.go", "producer.settled", "&& p.reopens == nil", ""}},
 		},
 		{
 			Name: "restart-forgets-reopening", Scenario: "storage-engine",
 			About: "a restarted node does not know which transactions a truncation reopens",
-			Edits: []Edit{{"broker/seglog/producer.go", "producerOf", "e.Reopens != nil &&", "false &&"}},
+			Edits: []Edit{{"broker/storage/seglog/producer.go", "producerOf", "e.Reopens != nil &&", "false &&"}},
 		},
 		{
 			Name: "hidden-batch-appended-again", Scenario: "storage-engine",
 			About: "after a truncation of a new producer epoch, the retry of a batch that corruption hides is appended again",
-			Edits: []Edit{{"broker/seglog/logdir/salvageproducers.go", "restoreSequence", "&& replayed.LastOffset >= lastGap", ""}},
+			Edits: []Edit{{"broker/storage/seglog/logdir/salvageproducers.go", "restoreSequence", "&& replayed.LastOffset >= lastGap", ""}},
 		},
 		{
 			Name: "tiered-gap-searched-again", Scenario: "tiered", By: []string{"deadlines"}, Duration: 30 * time.Second,

@@ -77,7 +77,7 @@ func transactions() []Plant {
 
 // around returns the transaction bugs in partitions, groups and reads.
 func around(by []string) []Plant {
-	const group, seglog, logdir, shard = "broker/group/", "broker/seglog/", "broker/seglog/logdir/", "broker/shard/"
+	const group, seglog, logdir, shard = "broker/group/", "broker/storage/seglog/", "broker/storage/seglog/logdir/", "broker/shard/"
 	return []Plant{
 		{
 			Name: "no-admission", Scenario: "transactions", By: by,

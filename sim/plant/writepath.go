@@ -12,8 +12,8 @@ func writePath() []Plant {
 }
 
 const (
-	logdirPath = "broker/seglog/logdir/"
-	tailPath   = "broker/internal/tail/"
+	logdirPath = "broker/storage/seglog/logdir/"
+	tailPath   = "broker/storage/tail/"
 )
 
 func commits() []Plant {

@@ -2,7 +2,7 @@
 // independent implementation of the format, so a bug that affects both the broker's encoder and its
 // decoder does not cancel out.
 //
-// It shares no code with broker/batch, and its tests compare it with bytes that Apache Kafka wrote.
+// It shares no code with broker/storage/batch, and its tests compare it with bytes that Apache Kafka wrote.
 // It is not optimized and is not part of the moldau binary. It writes only client batches with
 // magic 2, and no control batches. It reads strictly: a header that contradicts its records is an
 // error, even where a Kafka client would not check.

@@ -46,7 +46,7 @@ func text(b *records.Batch) string {
 	return s.String()
 }
 
-// Batches that Kafka wrote decode correctly (see broker/batch/testdata/kafka/Goldens.java).
+// Batches that Kafka wrote decode correctly (see broker/storage/batch/testdata/kafka/Goldens.java).
 func TestReadsKafkaBatches(t *testing.T) {
 	const small = `1000@1700000000000 "key"="value" 1001@1700000000500 ""="no key" 1002@1699999999000 "key"="" 1003@1700000000001 ""="" 1004@1700000000400 ""="" `
 	for _, name := range []string{"none", "gzip", "snappy", "lz4", "lz4hc", "zstd"} {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/linearizability/history"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"

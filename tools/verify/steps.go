@@ -252,7 +252,7 @@ func (p planner) crossZone(areas []area) chooser {
 // buildSteps compile variants of the repository. GOGC makes the compiler a fifth faster.
 func (p planner) buildSteps() []step {
 	purego := lines(func(s *share) []string {
-		list := []string{p.goTest() + "-tags=purego ./broker/batch/..."}
+		list := []string{p.goTest() + "-tags=purego ./broker/storage/batch/..."}
 		if s.takes("builds of the binary", 0) {
 			list = append(list, "GOGC=400 go build -tags=purego -ldflags=-w -o /dev/null ./cmd/moldau")
 		}

@@ -5,12 +5,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/backup/restore"
 	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // cutLogs holds the logs of the cut whose head is at a place.

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // The first node does not need a node ID: the default is 1. A second node without an ID would be

@@ -9,7 +9,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

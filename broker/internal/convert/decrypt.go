@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/keyring"
-	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir/durable"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seal"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/durable"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

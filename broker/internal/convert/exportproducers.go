@@ -3,9 +3,9 @@ package convert
 import (
 	"fmt"
 
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir/durable"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/durable"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

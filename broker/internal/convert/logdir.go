@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/witness"
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir/durable"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/durable"
+	"github.com/moldau/moldau/broker/storage/witness"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/internal/keystate"
-	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
 )

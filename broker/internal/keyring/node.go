@@ -8,8 +8,8 @@ import (
 	"io/fs"
 
 	"github.com/moldau/moldau/broker/internal/keystate"
-	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/raftmeta"
+	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

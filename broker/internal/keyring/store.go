@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/internal/keystate"
-	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/disk/object"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/yield"

@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // handOverEvery is the interval between the handovers during a rewrite.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/base/rate"
 	"github.com/moldau/moldau/internal/simhook/yield"
 )

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )

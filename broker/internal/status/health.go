@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/prober"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/broker/uplink"
 	"github.com/moldau/moldau/clock"
 )

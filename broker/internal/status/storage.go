@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/tier"
 	"github.com/moldau/moldau/broker/internal/tier/remote"
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 )
 

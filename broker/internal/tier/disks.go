@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/tier/format"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // ending is a transaction that has no marker in the objects that were read.

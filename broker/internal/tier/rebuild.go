@@ -6,11 +6,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/internal/tier/policy"
-	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // rebuild writes the objects and the manifest that a survey calls for, and commits the root. Lost

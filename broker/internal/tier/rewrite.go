@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // ErrNotLeader means that this broker does not lead the tiered partition.

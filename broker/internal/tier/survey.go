@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/internal/tier/policy"
 	"github.com/moldau/moldau/broker/internal/tier/remote"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )

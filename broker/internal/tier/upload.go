@@ -3,11 +3,11 @@ package tier
 import (
 	"fmt"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/internal/tier/policy"
-	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )

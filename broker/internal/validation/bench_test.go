@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // BenchmarkIDs validates a batch of 100-byte records, with and without checking their cached ID.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )

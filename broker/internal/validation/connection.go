@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/base/life"
 )
 

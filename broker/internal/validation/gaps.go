@@ -4,8 +4,8 @@ import (
 	"math"
 	"sync"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // GapMessage is the error message for a batch that follows a gap.

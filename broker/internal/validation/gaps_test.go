@@ -4,8 +4,8 @@ import (
 	"math"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 func TestGaps(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )
 

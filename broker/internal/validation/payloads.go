@@ -3,7 +3,7 @@ package validation
 import (
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 const (

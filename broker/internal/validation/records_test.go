@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )

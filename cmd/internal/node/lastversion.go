@@ -12,7 +12,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/broker/seglog/logdir/journal"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/journal"
 	"github.com/moldau/moldau/cmd/internal/node/buildinfo"
 )
 

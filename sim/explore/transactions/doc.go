@@ -3,7 +3,7 @@
 // or open indefinitely.
 //
 // A world consists of the production state machine of broker/txn, the producer tables of a few
-// partitions (broker/seglog), and producers that compete for one transactional ID. Requests are
+// partitions (broker/storage/seglog), and producers that compete for one transactional ID. Requests are
 // retried or delayed, responses are lost, the coordinator moves and loses uncommitted records, and
 // transactions time out. Each kind of event has a budget. The search is breadth-first, so a
 // counterexample has the fewest possible steps.

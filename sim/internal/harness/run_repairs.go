@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"

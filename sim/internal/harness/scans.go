@@ -10,7 +10,7 @@ import (
 
 	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/sim/workload"
 )

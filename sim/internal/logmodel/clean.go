@@ -4,8 +4,8 @@ import (
 	"errors"
 	"math"
 
-	"github.com/moldau/moldau/broker/seglog/compact"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/compact"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

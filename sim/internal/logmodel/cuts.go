@@ -1,6 +1,6 @@
 package logmodel
 
-import "github.com/moldau/moldau/broker/seglog"
+import "github.com/moldau/moldau/broker/storage/seglog"
 
 // truncate truncates a log at a random offset above its high watermark.
 func (e *episode) truncate(l *log) {

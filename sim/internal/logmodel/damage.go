@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
-	"github.com/moldau/moldau/broker/seglog/logdir/journal"
-	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/journal"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/recovery"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 )

@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/disk/memfs"
 )
 

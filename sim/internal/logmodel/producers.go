@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/sim/records"
 )
 

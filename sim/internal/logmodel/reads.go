@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // checkQueries compares random queries with the batches in the files.

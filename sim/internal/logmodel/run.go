@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/sim/records"

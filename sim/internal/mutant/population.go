@@ -15,7 +15,7 @@ import (
 // Population lists the directories that are mutated, including their subdirectories.
 var Population = []string{
 	"broker/cleaner", "broker/controller", "broker/coord", "broker/fetcher", "broker/group",
-	"broker/internal/share", "broker/quorum", "broker/replica", "broker/seglog", "broker/txn",
+	"broker/internal/share", "broker/quorum", "broker/replica", "broker/storage/seglog", "broker/txn",
 }
 
 var (

@@ -14,11 +14,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // Sizes and positions in a segment of the Raft log. Package raftmeta describes the format.

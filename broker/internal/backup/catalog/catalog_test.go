@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 )

@@ -3,8 +3,8 @@ package bundle
 import (
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/internal/consumerread"
-	"github.com/moldau/moldau/broker/internal/responsemem"
-	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/share/window"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/consumerread"
+	"github.com/moldau/moldau/broker/storage/responsemem"
+	"github.com/moldau/moldau/broker/storage/seal"
+	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/internal/share/window"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/buffer"
 )
 
 // TestFetchShrinksWhileResponsesAreUnsent checks that slow consumers cannot use unlimited memory, and

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/internal/tier/format"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 func manifest() *format.Manifest {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // FuzzObjects decodes bodies that have a valid checksum, so that the input reaches the fields.

@@ -5,7 +5,7 @@ import (
 	"sort"
 
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 const manifestMagic = "MLDM"

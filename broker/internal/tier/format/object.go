@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"sort"
 
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // The sizes at which a writer ends an object and a chunk. One batch may exceed both.

@@ -3,8 +3,8 @@ package format
 import (
 	"bytes"
 
-	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // Contents describes a data object without the help of a manifest.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // Piece is the offsets in [From, To) of a source.

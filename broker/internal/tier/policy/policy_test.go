@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/tier/policy"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // threeSegments has the offsets 0 to 24, of which none is uploaded. The segments are 900, 500 and

@@ -2,7 +2,7 @@ package policy
 
 import (
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // Settings holds the properties of a topic. Times are in milliseconds, and -1 means unlimited.

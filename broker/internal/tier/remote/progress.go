@@ -1,8 +1,8 @@
 package remote
 
 import (
-	"github.com/moldau/moldau/broker/internal/consumerread"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/storage/consumerread"
 )
 
 // progressMax is the maximum number of unfinished reads that a Reader remembers.

@@ -3,7 +3,7 @@
 package replica
 
 import (
-	_ "github.com/moldau/moldau/broker/batch"
+	_ "github.com/moldau/moldau/broker/storage/batch"
 	_ "github.com/moldau/moldau/broker/coord" // want "interact only through the shard"
 	_ "github.com/moldau/moldau/broker/kafka"
 	_ "github.com/moldau/moldau/broker/raftmeta" // want "returns the data to write"

@@ -1,9 +1,9 @@
-// in: broker/seglog
+// in: broker/storage/seglog
 
 package seglog
 
 import (
-	_ "github.com/moldau/moldau/broker/batch"
+	_ "github.com/moldau/moldau/broker/storage/batch"
 	_ "github.com/moldau/moldau/clock"
 	_ "github.com/moldau/moldau/disk/vfs"               // want "must not depend on files"
 	_ "github.com/moldau/moldau/internal/base/longlock" // want "has a single caller"

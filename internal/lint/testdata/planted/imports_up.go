@@ -3,7 +3,7 @@
 package metarecord
 
 import (
-	_ "github.com/moldau/moldau/broker/batch"
+	_ "github.com/moldau/moldau/broker/storage/batch"
 	_ "github.com/moldau/moldau/broker/replica" // want "imports must point down"
 	_ "github.com/moldau/moldau/broker/server"  // want "imports must point down"
 )

@@ -6,7 +6,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/admin"
 )
 

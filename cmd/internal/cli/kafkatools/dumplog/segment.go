@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/dump"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/storage/batch"
 )
 
 // contents returns the labeled parts of a record, such as "key: k" and "payload: v".

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/dumplog"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/features"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
