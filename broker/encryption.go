@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/keyring"
-	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/internal/reseal"
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/keystate"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/buffer"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 const (

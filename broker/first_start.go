@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup/restore"
 	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/internal/convert"
-	"github.com/moldau/moldau/broker/internal/historyid"
+	"github.com/moldau/moldau/broker/metadata/historyid"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/seglog"
 )

@@ -3,7 +3,7 @@ package broker
 import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/prober"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/clock"
 )
 

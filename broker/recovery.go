@@ -9,8 +9,8 @@ import (
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/internal/bootstrap"
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metaimage/published"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage/published"
 	"github.com/moldau/moldau/broker/raftmeta"
 )
 

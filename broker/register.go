@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/bootstrap"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // register registers this incarnation and its recovery results with the controller, and waits until

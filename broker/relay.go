@@ -2,7 +2,7 @@ package broker
 
 import (
 	"github.com/moldau/moldau/broker/internal/relay"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // startRelay creates the store path of a broker that has a rack. Without a store, its probes fail with the

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/status"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/protocol/healthapi"

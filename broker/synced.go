@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // Synced is a stricter readiness check than Healthy, for rolling restarts. It also returns an error

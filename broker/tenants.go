@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/tenancy"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/shard"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker"
-	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/keystate"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/disk/object"

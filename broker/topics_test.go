@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // Replicas use the current producer.id.expiration.ms, whether it is set for this broker, for all

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // unfence asks the controller to unfence this broker, and waits until the broker has taken over the

@@ -5,7 +5,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/internal/access"
-	"github.com/moldau/moldau/broker/internal/historyid"
+	"github.com/moldau/moldau/broker/metadata/historyid"
 	"github.com/moldau/moldau/broker/server"
 )
 

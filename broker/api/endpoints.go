@@ -3,7 +3,7 @@ package api
 import (
 	"slices"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // endpoint is a broker's address on one listener.

@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/moldau/moldau/broker/internal/fetchsession"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // partitions appends the partitions to fetch: those of the request, or those of the session after

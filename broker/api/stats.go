@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // topicsCountedMax is the maximum number of topics that have their own counters. The remaining

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/telemetry"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // checkSubscription returns an error if configs cannot be set on a client metrics subscription.

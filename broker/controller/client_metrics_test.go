@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/telemetry"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // TestSubscriptionListEdits checks APPEND and SUBTRACT on the metrics list of a client metrics

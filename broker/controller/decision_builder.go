@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/leaderracks"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // The names of the settings that the state machine itself reads and writes.

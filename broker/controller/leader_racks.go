@@ -3,9 +3,9 @@ package controller
 import (
 	"slices"
 
-	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/leaderracks"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/protocol/zones"
 )
 

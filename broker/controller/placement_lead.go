@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // lead puts the preferred leader of each partition first. The brokers' numbers of leaders differ by

@@ -3,7 +3,7 @@ package controller
 import (
 	"slices"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // rack is the placement state of one rack for one topic. Brokers without a rack form one rack.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // clusterOf returns a cluster with the given number of brokers per rack. The first size is for

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // recoveredEpochRest is the remainder of a recovered partition's leader epoch, modulo

@@ -3,8 +3,8 @@ package controller
 import (
 	"slices"
 
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // restore bootstraps the cluster from a backup. abort ends the transaction of an earlier attempt,

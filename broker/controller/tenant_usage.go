@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/internal/tenancy"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // usageWaitMax is how long a new controller waits for the usage reports of all brokers.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // TestUncleanElections checks that an election is unclean only if the new leader was in neither the

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/net/transport"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/middle"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage/published"
+	"github.com/moldau/moldau/broker/metadata/metaimage/published"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/broker/internal/peerhealth"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/middle"
 	"github.com/moldau/moldau/internal/base/invariant"

@@ -3,7 +3,7 @@ package quorum
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // waitsForBrokers reports whether the response to req must wait until every unfenced broker has the

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 
 	"github.com/moldau/moldau/broker/controller"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // reportUncleanLeaders logs and counts the unclean elections of earlier controllers that may not have been

@@ -2,7 +2,7 @@ package quota
 
 import (
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // Kafka's names of the quotas.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // Side is the leader or the follower side of replication.

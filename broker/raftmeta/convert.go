@@ -6,9 +6,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metaimage/published"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage/published"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // ImportedLog identifies the end of a voter's copy of an Apache Kafka metadata log. It is zero for a

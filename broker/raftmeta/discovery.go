@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/historyid"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/historyid"
 	"github.com/moldau/moldau/net/transport"
 )
 

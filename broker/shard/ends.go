@@ -1,6 +1,6 @@
 package shard
 
-import "github.com/moldau/moldau/broker/metarecord"
+import "github.com/moldau/moldau/broker/metadata/metarecord"
 
 // Ends returns the log end of each open replica.
 func (m *Manager) Ends() (ends []metarecord.PartitionEnd) {

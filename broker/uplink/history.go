@@ -3,7 +3,7 @@ package uplink
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/internal/historyid"
+	"github.com/moldau/moldau/broker/metadata/historyid"
 )
 
 // history returns the latest history to which this node has belonged.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/clikit"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )

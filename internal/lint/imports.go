@@ -19,7 +19,7 @@ var (
 	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
 	handlers            = []string{"broker/api", "broker/internal/access", "broker/internal/fetchsession"}
 	stateMachines       = []string{"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
-	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metarecord", "broker/metaimage", "broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/quota", "broker/internal/tenancy", "broker/internal/peerhealth", "broker/internal/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy", "broker/internal/relay/bundle", "broker/internal/relay/receive"}
+	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage", "broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/quota", "broker/internal/tenancy", "broker/internal/peerhealth", "broker/internal/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy", "broker/internal/relay/bundle", "broker/internal/relay/receive"}
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
 	doubles             = []string{"disk/simfs", "net/simnet", "clock/simclock", "disk/memfs", "disk/faultfs", "clock/manual", "disk/vfs/vfstest", "net/transport/transporttest", "clock/clocktest", "broker/quorum/quorumtest", "disk/object/simstore", "disk/object/objecttest"}
 )
@@ -51,13 +51,13 @@ var forbiddenImports = [...]importRule{
 		"a coordinator receives replayed records and append results, and must not depend on the log that stores them"},
 	{[]string{"broker/storage/seglog"}, stateMachines,
 		"the log only executes decisions that the state machines above it make"},
-	{[]string{"broker/storage/seglog"}, []string{"broker/metaimage", "broker/metarecord"},
+	{[]string{"broker/storage/seglog"}, []string{"broker/metadata/metaimage", "broker/metadata/metarecord"},
 		"a log must be readable and recoverable without the cluster metadata"},
 	{handlers, []string{"broker/controller", "broker/quorum", "broker/raftmeta"},
 		"handlers reach the controller through its protocol, so that a local and a remote controller behave the same"},
 	{handlers, []string{"disk/vfs"},
 		"handlers read the log through the extents that a shard planned, never by path"},
-	{[]string{"broker/server"}, []string{"broker/shard", "broker/replica", "broker/controller", "broker/group", "broker/coord", "broker/metaimage", "broker/storage/seglog"},
+	{[]string{"broker/server"}, []string{"broker/shard", "broker/replica", "broker/controller", "broker/group", "broker/coord", "broker/metadata/metaimage", "broker/storage/seglog"},
 		"the server only transports frames; the handlers interpret them"},
 	{[]string{"broker/shard"}, []string{"net/transport", "broker/server"},
 		"a shard that waits for a socket stalls all of its partitions"},

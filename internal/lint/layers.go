@@ -37,17 +37,17 @@ var layers = [...]struct {
 	}},
 	{"Shards and storage", []string{
 		"broker/shard", "broker/cleaner", "broker/storage/seglog/logdir", "broker/raftmeta", "broker/identity",
-		"broker/metaimage/published", "broker/internal/keyring", "broker/internal/reseal", "broker/storage/tail", "broker/storage/witness",
+		"broker/metadata/metaimage/published", "broker/internal/keyring", "broker/internal/reseal", "broker/storage/tail", "broker/storage/witness",
 	}},
 	{"State machines", []string{
 		"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/quota",
 		"broker/internal/share", "broker/internal/tier/policy", "broker/internal/tenancy",
-		"broker/internal/telemetry", "broker/internal/keystate", "broker/internal/peerhealth", "broker/internal/relay/bundle", "broker/internal/relay/receive",
+		"broker/internal/telemetry", "broker/metadata/keystate", "broker/internal/peerhealth", "broker/internal/relay/bundle", "broker/internal/relay/receive",
 	}},
 	{"Broker data", []string{
-		"broker/storage/seglog", "broker/storage/batch", "broker/metaimage", "broker/metarecord", "broker/config",
+		"broker/storage/seglog", "broker/storage/batch", "broker/metadata/metaimage", "broker/metadata/metarecord", "broker/config",
 		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/storage/seal", "broker/storage/responsemem", "broker/sasl",
-		"broker/event", "broker/storage/buffer", "broker/kafka", "broker/internal/historyid", "broker/internal/leaderracks",
+		"broker/event", "broker/storage/buffer", "broker/kafka", "broker/metadata/historyid", "broker/metadata/leaderracks",
 	}},
 	{"I/O and protocols", []string{
 		"disk", "net", "clock/sysclock", "clock/simclock", "clock/manual", "clock/clocktest", "acl", "audit",

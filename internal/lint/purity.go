@@ -12,7 +12,7 @@ import (
 // unless impure lists them.
 var (
 	pure   = append(slices.Clone(purePackages), "broker/raftmeta/vigil", "internal/balance", "internal/health", "balancer/internal/policy", "sim/internal/search")
-	impure = []string{"broker/storage/seglog/logdir", "broker/metaimage/published", "internal/balance/clusterload", "internal/balance/moves", "internal/health/gather"}
+	impure = []string{"broker/storage/seglog/logdir", "broker/metadata/metaimage/published", "internal/balance/clusterload", "internal/balance/moves", "internal/health/gather"}
 )
 
 // impureImports lists the packages that pure packages must not import.

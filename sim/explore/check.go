@@ -3,7 +3,7 @@ package explore
 import (
 	"math/bits"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // controlInfo caches the properties of the metadata that the search needs.

@@ -64,12 +64,12 @@ func quorum() []Plant {
 		{
 			Name: "snapshot-without-producer-ids", Scenario: "rolling-kills", By: []string{"idempotence", "quorum"},
 			About: "a metadata snapshot omits the allocated producer IDs",
-			Edits: []Edit{{"broker/metaimage/snapshot.go", "Image.yieldRest", "if m.hasProducerIDs {", "if m.hasProducerIDs && m.offset < 0 {"}},
+			Edits: []Edit{{"broker/metadata/metaimage/snapshot.go", "Image.yieldRest", "if m.hasProducerIDs {", "if m.hasProducerIDs && m.offset < 0 {"}},
 		},
 		{
 			Name: "snapshot-without-derived", Scenario: "rolling-kills", By: []string{"quorum"},
 			About: "a metadata snapshot omits which settings the controller derived",
-			Edits: []Edit{{"broker/metaimage/snapshot.go", "Image.yieldRest", ", Derived: v.Derived}", "}"}},
+			Edits: []Edit{{"broker/metadata/metaimage/snapshot.go", "Image.yieldRest", ", Derived: v.Derived}", "}"}},
 		},
 		{
 			Name: "votes-for-anyone", Scenario: "stale-candidate", By: []string{"quorum", "log-order"},

@@ -154,5 +154,5 @@ func replicated() []Plant {
 }
 
 func epochOutlivesLeader() []Edit {
-	return []Edit{{"broker/metaimage/partition.go", "Partition.change", "q.LeaderEpoch++", "if p.Leader == NoLeader || r.Leader == NoLeader {\nq.LeaderEpoch++\n}"}}
+	return []Edit{{"broker/metadata/metaimage/partition.go", "Partition.change", "q.LeaderEpoch++", "if p.Leader == NoLeader || r.Leader == NoLeader {\nq.LeaderEpoch++\n}"}}
 }

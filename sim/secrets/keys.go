@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

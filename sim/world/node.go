@@ -14,7 +14,7 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/simclock"
 	"github.com/moldau/moldau/disk/object"

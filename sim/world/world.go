@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/simhook/guard"

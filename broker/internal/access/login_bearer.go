@@ -3,7 +3,7 @@ package access
 import (
 	"errors"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/sasl"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
 )

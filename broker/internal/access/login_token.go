@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/sasl"
 )
 

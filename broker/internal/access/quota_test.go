@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/quota"
 	"github.com/moldau/moldau/clock"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/keyring"
-	"github.com/moldau/moldau/broker/internal/keystate"
+	"github.com/moldau/moldau/broker/metadata/keystate"
 )
 
 // CheckImported returns an error if the store of an imported cluster has backups or key rings from

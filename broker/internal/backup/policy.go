@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // rules holds what an image prescribes for backups.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/identity"
-	"github.com/moldau/moldau/broker/internal/historyid"
+	"github.com/moldau/moldau/broker/metadata/historyid"
 	"github.com/moldau/moldau/broker/raftmeta"
 )
 

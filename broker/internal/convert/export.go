@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/internal/keyring"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/broker/storage/seglog"

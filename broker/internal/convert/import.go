@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/disk/vfs"
 )

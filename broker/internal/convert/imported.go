@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/disk/vfs"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // Cache holds the resolved configurations of groups until the image's configs change. It has at most

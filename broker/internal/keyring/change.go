@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/keystate"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 

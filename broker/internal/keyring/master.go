@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/keystate"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/moldau/moldau/broker/internal/keystate"
+	"github.com/moldau/moldau/broker/metadata/keystate"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/disk/vfs"

@@ -3,9 +3,9 @@ package keyring
 import (
 	"context"
 
-	"github.com/moldau/moldau/broker/internal/keystate"
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/keystate"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/disk/object"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/internal/keystate"
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metaimage/published"
+	"github.com/moldau/moldau/broker/metadata/keystate"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage/published"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/disk/memfs"

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/moldau/moldau/broker/internal/keystate"
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/keystate"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/disk/object"
 )

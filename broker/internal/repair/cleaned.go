@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/base/waits"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 )

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/keystate"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog/compact"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // checked is the situation in which a partition's objects were found to need no rewrite. They stay

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/internal/telemetry"
 	"github.com/moldau/moldau/broker/internal/tenancy"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/broker/txn"

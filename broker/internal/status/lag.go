@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/group/behind"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/shard"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/internal/relay"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/clock"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/moldau/moldau/broker/internal/historyid"
 	"github.com/moldau/moldau/broker/internal/tier/remote"
+	"github.com/moldau/moldau/broker/metadata/historyid"
 )
 
 // The store has one object for each recovery of the quorum. Former voters that reach no node of the new

@@ -3,7 +3,7 @@ package actor
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 func TestIDsLeft(t *testing.T) {

@@ -162,7 +162,7 @@ func (s stack) name() string {
 			return ""
 		case strings.HasPrefix(path, "clock/"):
 			clock = true
-		case strings.HasPrefix(path, "broker") && !strings.HasPrefix(path, "broker/metaimage") && len(found) < 2:
+		case strings.HasPrefix(path, "broker") && !strings.HasPrefix(path, "broker/metadata/metaimage") && len(found) < 2:
 			found = append(found, path[strings.LastIndexByte(path, '/')+1:])
 		}
 	}

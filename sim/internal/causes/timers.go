@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // This file has the causes that are timers. Each node measures them with its own clock and settings.

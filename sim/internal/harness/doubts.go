@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // doubts holds the replicas whose log a node has truncated at startup, until they are in sync again. Such a

@@ -3,8 +3,8 @@ package harness
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // Node 1 is dead, and node 2 lives. Both are eligible.

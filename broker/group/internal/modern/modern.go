@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/group/internal/core"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // Special member epochs in a heartbeat.

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/group"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // world is a group coordinator in a fake cluster. The cluster has one topic, "t".

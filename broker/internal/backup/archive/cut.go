@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/protocol/backupapi"

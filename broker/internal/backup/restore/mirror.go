@@ -1,7 +1,7 @@
 package restore
 
 import (
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/storage/seglog"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/internal/tier/policy"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/storage/seglog"
 )
 

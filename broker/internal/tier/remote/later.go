@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/internal/tier/format"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // locateLater is like Locate for a root whose manifest a lost commit has replaced, because older

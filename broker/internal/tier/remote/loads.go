@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/tier/format"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/simhook/bound"

@@ -1,7 +1,7 @@
 package remote
 
 import (
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/storage/consumerread"
 )
 

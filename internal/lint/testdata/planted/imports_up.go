@@ -1,4 +1,4 @@
-// in: broker/metarecord
+// in: broker/metadata/metarecord
 
 package metarecord
 

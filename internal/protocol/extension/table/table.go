@@ -681,7 +681,7 @@ func Rows() []Row {
 			Name: "TagRoots", Kind: RecordTag, Number: 10001, Since: "0.3.0",
 			Messages:   []string{"NoOpRecord"},
 			Purpose:    "describes the parts of partitions that are in the object store.",
-			Encoding:   "Compact array of the struct `Root` in `broker/metarecord/schema.txt`.",
+			Encoding:   "Compact array of the struct `Root` in `broker/metadata/metarecord/schema.txt`.",
 			Permission: metadataLog,
 		},
 		{

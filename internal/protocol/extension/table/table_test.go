@@ -48,7 +48,7 @@ func messageProblem(r *Row, message string) string {
 }
 
 // handwritten lists the tagged structs that Moldau encodes without package kmsg, other than the
-// metadata records. The generator of broker/metarecord checks the names of those.
+// metadata records. The generator of broker/metadata/metarecord checks the names of those.
 var handwritten = []string{"DefaultPrincipalData", "ShareSnapshotValue", "ShareSnapshotValue.StateBatches", "StreamsGroupTopologyValue"}
 
 // tagProblem checks a tag against Kafka's schema of the message, as package kmsg implements it.

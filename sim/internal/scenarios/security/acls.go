@@ -15,7 +15,7 @@ import (
 	login "github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/draws"

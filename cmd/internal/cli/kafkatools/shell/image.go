@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/dumplog"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/features"

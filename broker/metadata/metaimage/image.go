@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage/pmap"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage/pmap"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // Image is the metadata at one offset. Create one with New, a Loader or Apply.

@@ -3,7 +3,7 @@ package metaimage
 import (
 	"iter"
 
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // Token returns the delegation token with the id, or nil.

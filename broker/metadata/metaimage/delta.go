@@ -2,8 +2,8 @@ package metaimage
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage/pmap"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage/pmap"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // TopicRef is a topic's id and name.

@@ -3,7 +3,7 @@ package metaimage
 import (
 	"fmt"
 
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 

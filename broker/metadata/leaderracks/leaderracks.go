@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/protocol/ownership"
 	"github.com/moldau/moldau/internal/protocol/zones"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage/pmap"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage/pmap"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 type scramKey struct {

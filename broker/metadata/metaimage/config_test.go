@@ -3,7 +3,7 @@ package metaimage
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/metaimage/pmap"
+	"github.com/moldau/moldau/broker/metadata/metaimage/pmap"
 )
 
 // TestLayerDoesNotSearchTheImage checks that the cost of a lookup does not depend on the number of topics.

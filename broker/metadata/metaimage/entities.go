@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage/pmap"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage/pmap"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // Names of the finalized features.

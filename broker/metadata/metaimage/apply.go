@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage/pmap"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metaimage/pmap"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // ErrGap means that the base offset of the records is not the image's next offset.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // dump returns the image's encoded snapshot records as text.
