@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/disk/memfs"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/fetcher"
-	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/broker/policy/quota"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/broker/uplink"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/broker/policy/sasl"
 )
 
 // Kafka's tools change the password of one mechanism at a time. PLAIN rejects the old password

@@ -21,7 +21,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/security/tlshost"

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/tenancy"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/policy/tenancy"
 	"github.com/moldau/moldau/broker/shard"
 )
 

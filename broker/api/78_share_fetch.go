@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/internal/share/leader"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/broker/policy/quota"
 	"github.com/moldau/moldau/broker/server"
 )
 

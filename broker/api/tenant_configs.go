@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/tenancy"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/policy/tenancy"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/broker/policy/quota"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/broker/policy/quota"
 )
 
 // alterClientQuotas sets and removes quotas (KIP-546). Each entity succeeds or fails independently.

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/internal/peerhealth"
-	"github.com/moldau/moldau/broker/internal/tenancy"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/policy/tenancy"
 	"github.com/moldau/moldau/clock"
 )
 

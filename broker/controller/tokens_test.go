@@ -10,7 +10,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/broker/policy/quota"
 )
 
 // tokenScenario is an active controller whose tokens last 1,000 ms, and at most 5,000 ms.

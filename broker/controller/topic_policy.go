@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/tenancy"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/broker/policy/quota"
+	"github.com/moldau/moldau/broker/policy/tenancy"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 

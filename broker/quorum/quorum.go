@@ -12,7 +12,7 @@ import (
 
 	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/broker/policy/quota"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/internal/base/inbox"
 	"github.com/moldau/moldau/internal/simhook/bound"

@@ -40,13 +40,13 @@ var layers = [...]struct {
 		"broker/metadata/metaimage/published", "broker/internal/keyring", "broker/internal/reseal", "broker/storage/tail", "broker/storage/witness",
 	}},
 	{"State machines", []string{
-		"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/quota",
-		"broker/internal/share", "broker/internal/tier/policy", "broker/internal/tenancy",
-		"broker/internal/telemetry", "broker/metadata/keystate", "broker/internal/peerhealth", "broker/internal/relay/bundle", "broker/internal/relay/receive",
+		"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/policy/quota",
+		"broker/internal/share", "broker/internal/tier/policy", "broker/policy/tenancy",
+		"broker/policy/telemetry", "broker/metadata/keystate", "broker/internal/peerhealth", "broker/internal/relay/bundle", "broker/internal/relay/receive",
 	}},
 	{"Broker data", []string{
 		"broker/storage/seglog", "broker/storage/batch", "broker/metadata/metaimage", "broker/metadata/metarecord", "broker/config",
-		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/storage/seal", "broker/storage/responsemem", "broker/sasl",
+		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/storage/seal", "broker/storage/responsemem", "broker/policy/sasl",
 		"broker/event", "broker/storage/buffer", "broker/kafka", "broker/metadata/historyid", "broker/metadata/leaderracks",
 	}},
 	{"I/O and protocols", []string{

@@ -116,7 +116,7 @@ func otherFixes() []Plant {
 		{
 			Name: "kafka-6937", Scenario: "cluster",
 			About: "the replication throttle applies to followers that are in sync",
-			Edits: []Edit{{"broker/quota/replication.go", "Replication.Holds", "p != nil && !p.InISR(follower)", "p != nil"}},
+			Edits: []Edit{{"broker/policy/quota/replication.go", "Replication.Holds", "p != nil && !p.InISR(follower)", "p != nil"}},
 		},
 		{
 			Name: "etcd-13766", Scenario: "cluster",

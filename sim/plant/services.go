@@ -48,12 +48,12 @@ func services() []Plant {
 		{
 			Name: "tenant-storage-per-broker", Scenario: "tenants", Conditions: "faults=none", Duration: time.Minute, By: by,
 			About: "each broker applies a tenant's storage limit to its own partitions only",
-			Edits: []Edit{{"broker/internal/tenancy/storage.go", "storage.settle", "s.elsewhere = others.Bytes", "s.elsewhere = 0"}},
+			Edits: []Edit{{"broker/policy/tenancy/storage.go", "storage.settle", "s.elsewhere = others.Bytes", "s.elsewhere = 0"}},
 		},
 		{
 			Name: "tenant-storage-counted-twice", Scenario: "tenants", Conditions: "faults=none,stop:2s", Duration: 20 * time.Second, By: by,
 			About: "after a leader change, a partition counts twice against its tenant's storage limit",
-			Edits: []Edit{{"broker/internal/tenancy/storage.go", "storage.settle", "fits := s.local.Cover+others.Cover == s.local.Whole", "fits := true"}},
+			Edits: []Edit{{"broker/policy/tenancy/storage.go", "storage.settle", "fits := s.local.Cover+others.Cover == s.local.Whole", "fits := true"}},
 		},
 		{
 			Name: "readers-may-write", Scenario: "acls", By: by,

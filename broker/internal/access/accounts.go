@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/broker/policy/sasl"
 )
 
 // Certificate stands for a TLS client certificate where a SASL mechanism is expected.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/broker/policy/sasl"
 )
 
 // The nodes use a password between brokers, and certificates with the same name between controllers.

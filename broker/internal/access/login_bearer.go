@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/broker/policy/sasl"
 )
 
 // tokenCredential returns the SCRAM credential of a delegation token.

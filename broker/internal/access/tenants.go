@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/internal/tenancy"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/policy/tenancy"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/protocol/tenant"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/internal/security/kerberos"
 	"github.com/moldau/moldau/internal/security/kerberos/system"
 )

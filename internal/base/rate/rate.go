@@ -1,4 +1,4 @@
-// Package rate limits the bandwidth of background work. Client quotas use broker/quota instead.
+// Package rate limits the bandwidth of background work. Client quotas use broker/policy/quota instead.
 package rate
 
 import (

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker"
-	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 )
 

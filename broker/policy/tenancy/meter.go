@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/broker/policy/quota"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 )
