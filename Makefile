@@ -10,7 +10,7 @@ PACKAGES := ./... ./bench/... ./tests/...
 AREAS := $(shell awk '/^[a-z]/ { print $$1 }' .ci/suites)
 TARGETS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 # The packages that have files with the build tag "explore".
-EXPLORED := ./internal/simhook/guard ./broker/replica ./sim/explore
+EXPLORED := ./internal/simhook/guard ./broker/partition/replica ./sim/explore
 # The variables that name the directories of other projects' test suites.
 OUTSIDE := KAFKA_TESTS KSQL_TESTS KARAPACE_SOURCE KAFKA_REST_OPENAPI DEBEZIUM_EXAMPLES STRIMZI_EXAMPLES
 # The commit of the latest release. The upgrade tests define it.

@@ -3,11 +3,11 @@ package broker
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/courier"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/coord"
+	"github.com/moldau/moldau/broker/partition/shard"
 )
 
 // startCourier creates the client that sends requests to other brokers and to this broker's own

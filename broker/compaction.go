@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/moldau/moldau/broker/cleaner"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/partition/cleaner"
 	"github.com/moldau/moldau/internal/base/waits"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/object/simstore"

@@ -6,11 +6,11 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/txn"
 )

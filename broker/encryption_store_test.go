@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/backupapi"

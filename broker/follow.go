@@ -3,9 +3,9 @@ package broker
 import (
 	"fmt"
 
-	"github.com/moldau/moldau/broker/fetcher"
+	"github.com/moldau/moldau/broker/partition/fetcher"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/policy/quota"
-	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/broker/uplink"
 )
 

@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/partition/relay"
 )
 
 // startRelay creates the store path of a broker that has a rack. Without a store, its probes fail with the

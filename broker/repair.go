@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/repair"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/observe"
+	"github.com/moldau/moldau/broker/partition/repair"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )

@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/status"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 

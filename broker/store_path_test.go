@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/relay/bundle"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/observe"
+	"github.com/moldau/moldau/broker/partition/relay/bundle"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/zones"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/policy/tenancy"
-	"github.com/moldau/moldau/broker/shard"
 )
 
 // usageInterval is the pause between two measurements of the tenants' usage.

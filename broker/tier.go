@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/tier"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 )
 
 // TierTuning is the part of Tuning for tiered storage. A zero field keeps the default.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/disk/vfs"

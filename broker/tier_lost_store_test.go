@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/storeapi"

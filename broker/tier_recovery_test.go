@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/keystate"
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/base/waits"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/object/simstore"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/coord"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/internal/simhook/probe"

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/server"
-	"github.com/moldau/moldau/broker/shard"
 )
 
 // groupFetch is the part of an OffsetFetch request for the groups of one coordinator.

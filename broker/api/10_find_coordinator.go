@@ -4,10 +4,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/server"
 )
 

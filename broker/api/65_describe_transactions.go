@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/server"
-	"github.com/moldau/moldau/broker/shard"
 )
 
 // describeTransactions handles DescribeTransactions (key 65). It queries the coordinator of each

@@ -5,10 +5,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // createTimeoutMillis is the CreateTopics timeout for topics that the broker creates automatically.

@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/moldau/moldau/broker/internal/fetchsession"
-	"github.com/moldau/moldau/broker/internal/relay/bundle"
+	"github.com/moldau/moldau/broker/partition/relay/bundle"
 	"github.com/moldau/moldau/internal/protocol/extension"
 )
 

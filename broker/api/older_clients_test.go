@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/fetchsession"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 )
 
 // Older clients get error codes that they know and retry on.

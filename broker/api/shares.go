@@ -7,14 +7,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/internal/groupconfig"
 	"github.com/moldau/moldau/broker/internal/share/leader"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/groupconfig"
+	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/server"
-	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/broker/storage/seglog"

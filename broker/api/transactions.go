@@ -3,10 +3,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/server"
-	"github.com/moldau/moldau/broker/shard"
 )
 
 // Transaction requests go to the coordinator of the transactional ID. Some come from other brokers,

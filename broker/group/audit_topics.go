@@ -3,8 +3,8 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/modern"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // topicWatch notices changes of topics that a coordinator sees in the metadata before it is notified of them. Until the

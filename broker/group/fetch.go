@@ -3,8 +3,8 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // handleFetch handles OffsetFetch (key 9), versions 1 to 10. Version 2 adds fetching all offsets of

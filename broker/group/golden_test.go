@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // TestGolden runs the scripts in testdata/golden. The commands of a block run in order, and each

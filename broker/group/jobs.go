@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )

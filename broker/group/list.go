@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // handleList handles ListGroups (key 16), versions 0 to 5. Version 4 adds the state filter

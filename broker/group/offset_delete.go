@@ -3,8 +3,8 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // handleOffsetDelete handles OffsetDelete (key 47), version 0 (KIP-496), which removes individual

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // committed is a committed offset as it is passed between functions.

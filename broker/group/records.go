@@ -3,8 +3,8 @@ package group
 import (
 	"encoding/binary"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // Key versions in __consumer_offsets. The key version identifies the record type.

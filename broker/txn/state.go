@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/moldau/moldau/broker/coord"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // AppendState appends an encoding of all state that determines the Machine's behavior, except for

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/moldau/moldau/broker/coord"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/clock"
 )
 

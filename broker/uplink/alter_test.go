@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/quorum"
-	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/disk/memfs"
 )
 

@@ -18,8 +18,8 @@ var (
 	services            = []string{"service", "serde", "registry", "connect", "console", "sql", "mirror", "balancer", "rest", "streams", "connect/sdk"}
 	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
 	handlers            = []string{"broker/api", "broker/internal/access", "broker/internal/fetchsession"}
-	stateMachines       = []string{"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
-	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage", "broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/policy/quota", "broker/policy/tenancy", "broker/internal/peerhealth", "broker/policy/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy", "broker/internal/relay/bundle", "broker/internal/relay/receive"}
+	stateMachines       = []string{"broker/partition/replica", "broker/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
+	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage", "broker/partition/replica", "broker/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/policy/quota", "broker/policy/tenancy", "broker/internal/peerhealth", "broker/policy/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy", "broker/partition/relay/bundle", "broker/partition/relay/receive"}
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
 	doubles             = []string{"disk/simfs", "net/simnet", "clock/simclock", "disk/memfs", "disk/faultfs", "clock/manual", "disk/vfs/vfstest", "net/transport/transporttest", "clock/clocktest", "broker/quorum/quorumtest", "disk/object/simstore", "disk/object/objecttest"}
 )
@@ -35,7 +35,7 @@ var forbiddenImports = [...]importRule{
 		"test helpers must not be linked into the binary"},
 	{stateMachines, []string{"broker/api", "broker/server"},
 		"a state machine must not depend on requests or connections, because it is model-checked and simulated without them"},
-	{stateMachines, []string{"broker/shard"},
+	{stateMachines, []string{"broker/partition/shard"},
 		"the shard drives the state machine; the model checker could not step a state machine that depends on its shard"},
 	{stateMachines, []string{"broker/storage/seglog/logdir", "broker/raftmeta"},
 		"a state machine returns the data to write, and learns from an event when it is durable"},
@@ -43,11 +43,11 @@ var forbiddenImports = [...]importRule{
 		"a pure package must not depend on files or connections"},
 	{purePackages, []string{"internal/base/inbox", "internal/simhook/yield", "internal/base/longlock", "internal/base/life", "internal/base/histogram", "internal/base/rate", "internal/base/fair"},
 		"a pure package has a single caller and needs no queues, locks or concurrent counters"},
-	{[]string{"broker/replica"}, []string{"broker/controller", "broker/group", "broker/coord"},
+	{[]string{"broker/partition/replica"}, []string{"broker/controller", "broker/group", "broker/partition/coord"},
 		"state machines interact only through the shard and through records, so that each can be tested alone"},
-	{[]string{"broker/controller"}, []string{"broker/replica", "broker/group", "broker/coord"},
+	{[]string{"broker/controller"}, []string{"broker/partition/replica", "broker/group", "broker/partition/coord"},
 		"state machines interact only through the shard and through records, so that each can be tested alone"},
-	{[]string{"broker/group", "broker/txn", "broker/coord"}, []string{"broker/replica", "broker/controller"},
+	{[]string{"broker/group", "broker/txn", "broker/partition/coord"}, []string{"broker/partition/replica", "broker/controller"},
 		"a coordinator receives replayed records and append results, and must not depend on the log that stores them"},
 	{[]string{"broker/storage/seglog"}, stateMachines,
 		"the log only executes decisions that the state machines above it make"},
@@ -57,11 +57,11 @@ var forbiddenImports = [...]importRule{
 		"handlers reach the controller through its protocol, so that a local and a remote controller behave the same"},
 	{handlers, []string{"disk/vfs"},
 		"handlers read the log through the extents that a shard planned, never by path"},
-	{[]string{"broker/server"}, []string{"broker/shard", "broker/replica", "broker/controller", "broker/group", "broker/coord", "broker/metadata/metaimage", "broker/storage/seglog"},
+	{[]string{"broker/server"}, []string{"broker/partition/shard", "broker/partition/replica", "broker/controller", "broker/group", "broker/partition/coord", "broker/metadata/metaimage", "broker/storage/seglog"},
 		"the server only transports frames; the handlers interpret them"},
-	{[]string{"broker/shard"}, []string{"net/transport", "broker/server"},
+	{[]string{"broker/partition/shard"}, []string{"net/transport", "broker/server"},
 		"a shard that waits for a socket stalls all of its partitions"},
-	{[]string{"broker/shard"}, []string{"broker/controller", "broker/quorum", "broker/uplink"},
+	{[]string{"broker/partition/shard"}, []string{"broker/controller", "broker/quorum", "broker/uplink"},
 		"a shard follows the published metadata image and sends no requests"},
 	{[]string{"broker"}, []string{"internal/httpclient", "internal/security/identity", "internal/security/kerberos", "internal/security/masterkey"},
 		"the program that embeds the broker injects the clients of external systems"},
@@ -91,9 +91,9 @@ var forbiddenUses = [...]struct {
 	names []string
 	why   string
 }{
-	{"broker/api", "broker/replica", []string{"New", "Replica", "Config"}, stateMachineReason},
+	{"broker/api", "broker/partition/replica", []string{"New", "Replica", "Config"}, stateMachineReason},
 	{"broker/api", "broker/group", []string{"New", "Machine", "Config"}, stateMachineReason},
-	{"broker/api", "broker/coord", []string{"New", "Machine", "Runtime", "Partition"}, stateMachineReason},
+	{"broker/api", "broker/partition/coord", []string{"New", "Machine", "Runtime", "Partition"}, stateMachineReason},
 }
 
 const stateMachineReason = "handlers send messages to the shard that owns a state machine; calling it from a connection's goroutine would be a data race"

@@ -32,21 +32,21 @@ var layers = [...]struct {
 	}},
 	{"Requests", []string{
 		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/storage/consumerread", "broker/server", "broker/quorum",
-		"broker/uplink", "broker/fetcher", "broker/internal/relay", "broker/internal/share/leader", "broker/internal/repair",
+		"broker/uplink", "broker/partition/fetcher", "broker/partition/relay", "broker/internal/share/leader", "broker/partition/repair",
 		"broker/internal/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
 	}},
 	{"Shards and storage", []string{
-		"broker/shard", "broker/cleaner", "broker/storage/seglog/logdir", "broker/raftmeta", "broker/identity",
+		"broker/partition/shard", "broker/partition/cleaner", "broker/storage/seglog/logdir", "broker/raftmeta", "broker/identity",
 		"broker/metadata/metaimage/published", "broker/internal/keyring", "broker/internal/reseal", "broker/storage/tail", "broker/storage/witness",
 	}},
 	{"State machines", []string{
-		"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/policy/quota",
+		"broker/partition/replica", "broker/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/policy/quota",
 		"broker/internal/share", "broker/internal/tier/policy", "broker/policy/tenancy",
-		"broker/policy/telemetry", "broker/metadata/keystate", "broker/internal/peerhealth", "broker/internal/relay/bundle", "broker/internal/relay/receive",
+		"broker/policy/telemetry", "broker/metadata/keystate", "broker/internal/peerhealth", "broker/partition/relay/bundle", "broker/partition/relay/receive",
 	}},
 	{"Broker data", []string{
 		"broker/storage/seglog", "broker/storage/batch", "broker/metadata/metaimage", "broker/metadata/metarecord", "broker/config",
-		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/storage/seal", "broker/storage/responsemem", "broker/policy/sasl",
+		"broker/partition/groupconfig", "broker/internal/tier/format", "broker/storage/seal", "broker/storage/responsemem", "broker/policy/sasl",
 		"broker/event", "broker/storage/buffer", "broker/kafka", "broker/metadata/historyid", "broker/metadata/leaderracks",
 	}},
 	{"I/O and protocols", []string{

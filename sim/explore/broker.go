@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/clock"

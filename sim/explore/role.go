@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/internal/simhook/guard"
 )
 

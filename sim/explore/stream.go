@@ -1,7 +1,7 @@
 package explore
 
 import (
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/seglog"
 )
 

@@ -1,6 +1,6 @@
 package explore
 
-import "github.com/moldau/moldau/broker/replica"
+import "github.com/moldau/moldau/broker/partition/replica"
 
 // worker takes steps and memoizes their outcomes by the parts that they involve.
 type worker struct {

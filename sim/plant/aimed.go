@@ -3,7 +3,7 @@ package plant
 // aimed returns the bugs that show only around a change of leader or an overlap of jobs, which aimed faults
 // cause often.
 func aimed() []Plant {
-	const role = "broker/replica/role.go"
+	const role = "broker/partition/replica/role.go"
 	return []Plant{
 		{
 			Name: "waiters-outlive-leadership", Scenario: "cluster", By: []string{"log-order", "anomalies", "beliefs"},
@@ -13,7 +13,7 @@ func aimed() []Plant {
 		{
 			Name: "load-ends-at-high-watermark", Scenario: "cluster", By: []string{"beliefs", "registers", "groups"},
 			About: "a new coordinator loads its log only up to the high watermark that it had as a follower",
-			Edits: []Edit{{"broker/shard/coordinator.go", "hostedCoordinator.begin", "hc.upTo, hc.started =", "st.Next = st.HighWatermark\nhc.upTo, hc.started ="}},
+			Edits: []Edit{{"broker/partition/shard/coordinator.go", "hostedCoordinator.begin", "hc.upTo, hc.started =", "st.Next = st.HighWatermark\nhc.upTo, hc.started ="}},
 		},
 		{
 			Name: "cleaning-fails-after-retention", Scenario: "compaction", By: []string{"beliefs"},

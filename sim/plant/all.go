@@ -24,12 +24,12 @@ func single() []Plant {
 		{
 			Name: "ack-before-write", Scenario: "recovery", By: []string{"log-order"},
 			About: "a Produce request is acknowledged as soon as its offsets are assigned",
-			Edits: []Edit{{"broker/replica/wait.go", "Replica.reached", "if queue == allQueue {\nreturn r.hw\n}\nreturn r.committable()", "return r.log.Next()"}},
+			Edits: []Edit{{"broker/partition/replica/wait.go", "Replica.reached", "if queue == allQueue {\nreturn r.hw\n}\nreturn r.committable()", "return r.log.Next()"}},
 		},
 		{
 			Name: "ack-before-sync", Scenario: "recovery", By: []string{"log-order"},
 			About: "durability sync acknowledges data that is written but not yet durable",
-			Edits: []Edit{{"broker/replica/watermark.go", "Replica.committable", "r.enforces(guard.P5Disk)", "r.leo < 0"}},
+			Edits: []Edit{{"broker/partition/replica/watermark.go", "Replica.committable", "r.enforces(guard.P5Disk)", "r.leo < 0"}},
 		},
 		{
 			Name: "recovery-without-crc", Scenario: "recovery", By: []string{"log-order"},
@@ -44,7 +44,7 @@ func single() []Plant {
 		{
 			Name: "fetch-above-high-watermark", Scenario: "journal-power", By: []string{"log-order"},
 			About: "consumers receive uncommitted records",
-			Edits: []Edit{{"broker/replica/fetch.go", "Replica.Fetch", "upTo := a.HighWatermark", "upTo := r.leo"}},
+			Edits: []Edit{{"broker/partition/replica/fetch.go", "Replica.Fetch", "upTo := a.HighWatermark", "upTo := r.leo"}},
 		},
 		{
 			Name: "index-search-off-by-one", Scenario: "mixed", By: []string{"log-order"},
@@ -114,7 +114,7 @@ func single() []Plant {
 		{
 			Name: "commit-before-write", Scenario: "groups", By: []string{"groups", "registers", "beliefs"},
 			About: "an offset commit is acknowledged before its record is written",
-			Edits: []Edit{{"broker/coord/runtime.go", "Runtime.apply", "if !writes && (!out.Barrier || r.end <= r.highWatermark) {", "if len(out.Replies) > 0 {"}},
+			Edits: []Edit{{"broker/partition/coord/runtime.go", "Runtime.apply", "if !writes && (!out.Barrier || r.end <= r.highWatermark) {", "if len(out.Replies) > 0 {"}},
 		},
 		{
 			Name: "retention-too-early", Scenario: "retention", By: []string{"retention"},

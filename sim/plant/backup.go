@@ -8,7 +8,7 @@ func backups() []Plant {
 		{
 			Name: "backup-without-hold", Scenario: "backup", By: []string{"liveness", "beliefs"},
 			About: "leaders keep acknowledging records after they have noted the ends of their logs",
-			Edits: []Edit{{"broker/shard/shard.go", "diskDone.on", "if s.hold != nil {", "if s.hold != nil && s.hold.timeout < 0 {"}},
+			Edits: []Edit{{"broker/partition/shard/shard.go", "diskDone.on", "if s.hold != nil {", "if s.hold != nil && s.hold.timeout < 0 {"}},
 		},
 		{
 			Name: "backup-partial-as-whole", Scenario: "backup", By: by,

@@ -9,7 +9,7 @@ func beliefs() []Plant {
 		{
 			Name: "follower-commits-ahead", Scenario: "compacted-transactions", By: by,
 			About: "a follower's high watermark runs one offset ahead of its leader's",
-			Edits: []Edit{{"broker/replica/watermark.go", "Replica.committedEnd", "min(r.leaderHW, r.leo)", "min(r.leaderHW+1, r.leo)"}},
+			Edits: []Edit{{"broker/partition/replica/watermark.go", "Replica.committedEnd", "min(r.leaderHW, r.leo)", "min(r.leaderHW+1, r.leo)"}},
 		},
 		{
 			Name: "coordinator-epoch-forgotten", Scenario: "transactions", By: by,
@@ -29,7 +29,7 @@ func beliefs() []Plant {
 		{
 			Name: "refilled-log-continues", Scenario: "compacted-disk-lost", Duration: 30 * time.Second, By: append(by, "log-order"),
 			About: "a replica on a replaced disk continues its copy from a leader that has removed more tombstones",
-			Edits: []Edit{{"broker/replica/role.go", "Replica.mayMissRemovals", "role.CopiesCompacted || r.copying ||", "role.CopiesCompacted ||"}},
+			Edits: []Edit{{"broker/partition/replica/role.go", "Replica.mayMissRemovals", "role.CopiesCompacted || r.copying ||", "role.CopiesCompacted ||"}},
 		},
 		{
 			Name: "tombstones-stay", Scenario: "compaction", By: by,

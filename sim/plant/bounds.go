@@ -6,7 +6,7 @@ func bounds() []Plant {
 		{
 			Name: "load-ends-with-its-buffer", Scenario: "groups", By: []string{"groups", "registers"},
 			About: "a coordinator loads only as much of its log as fits into one read",
-			Edits: []Edit{{"broker/shard/loader.go", "loader.load", `mark.Hit("coord.load-resumed")`, "at = j.upTo"}},
+			Edits: []Edit{{"broker/partition/shard/loader.go", "loader.load", `mark.Hit("coord.load-resumed")`, "at = j.upTo"}},
 		},
 		{
 			Name: "sequence-does-not-wrap", Scenario: "idempotent", By: []string{"idempotence", "liveness"},

@@ -41,7 +41,7 @@ func compaction() []Plant {
 		{
 			Name: "keys-of-another-log", Scenario: "compaction", By: by,
 			About: "the cleaner uses the key map of the previous log",
-			Edits: []Edit{{"broker/cleaner/cleaner.go", "worker.clean", "w.keys.Reset()", ""}},
+			Edits: []Edit{{"broker/partition/cleaner/cleaner.go", "worker.clean", "w.keys.Reset()", ""}},
 		},
 		{
 			Name: "cleaned-is-not-synced", Scenario: "compaction", By: by,
@@ -84,7 +84,7 @@ func compaction() []Plant {
 		{
 			Name: "idle-segment-not-compacted", Scenario: "compaction", By: []string{"deadlines"},
 			About: "the active segment of an idle log is not rolled for max.compaction.lag.ms",
-			Edits: []Edit{{"broker/cleaner/earlyroll.go", "Cleaner.rollSmall", "x.active().Base || x.overdue(now) {", "x.active().Base {"}},
+			Edits: []Edit{{"broker/partition/cleaner/earlyroll.go", "Cleaner.rollSmall", "x.active().Base || x.overdue(now) {", "x.active().Base {"}},
 		},
 		{
 			Name: "empty-value-is-tombstone", Scenario: "compaction", By: []string{"beliefs"},

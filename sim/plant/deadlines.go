@@ -12,7 +12,7 @@ func deadlines() []Plant {
 		{
 			Name: "tier-ignores-local-time", Scenario: "tiered-transactions", By: by,
 			About: "local.retention.ms removes no segment",
-			Edits: []Edit{{"broker/replica/tier.go", "Replica.expiredLocally", "min(r.hw, upTo), r.cfg.Tier.LocalRetentionMs,", "min(r.hw, upTo), -1,"}},
+			Edits: []Edit{{"broker/partition/replica/tier.go", "Replica.expiredLocally", "min(r.hw, upTo), r.cfg.Tier.LocalRetentionMs,", "min(r.hw, upTo), -1,"}},
 		},
 		{
 			Name: "tier-idle-log-keeps-objects", Scenario: "tiered", By: by,
@@ -27,12 +27,12 @@ func deadlines() []Plant {
 		{
 			Name: "moved-replica-stays", Scenario: "cluster", By: by,
 			About: "a broker closes a replica that has moved away, but keeps its directory",
-			Edits: []Edit{{"broker/shard/apply.go", "Manager.applyPartitions", "m.remove(toRemove)", "m.closeHandles(toRemove)"}},
+			Edits: []Edit{{"broker/partition/shard/apply.go", "Manager.applyPartitions", "m.remove(toRemove)", "m.closeHandles(toRemove)"}},
 		},
 		{
 			Name: "producers-never-expire", Scenario: "id-expiry", By: by,
 			About: "a replica expires only the producers that it had when it opened",
-			Edits: []Edit{{"broker/replica/tick.go", "Replica.expireProducers", "r.timers.producersNext = r.log.Next()", ""}},
+			Edits: []Edit{{"broker/partition/replica/tick.go", "Replica.expireProducers", "r.timers.producersNext = r.log.Next()", ""}},
 		},
 		{
 			Name: "share-member-survives-load", Scenario: "shares", By: by,

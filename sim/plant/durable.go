@@ -97,7 +97,7 @@ func narrowedAllowances() []Plant {
 		{
 			Name: "verified-batch-rejected", Scenario: "transactions", By: causes,
 			About: "a leader rejects some batches with NOT_ENOUGH_REPLICAS, although the coordinator has verified them",
-			Edits: []Edit{{"broker/shard/admission.go", "admitted.on", "delete(a.h.admissions, a.of.Producer)", "if code == kafka.ErrNone && int64(s.now.Mono)/1e6%4 == 0 {\ncode = kafka.ErrNotEnoughReplicas\n}\ndelete(a.h.admissions, a.of.Producer)"}},
+			Edits: []Edit{{"broker/partition/shard/admission.go", "admitted.on", "delete(a.h.admissions, a.of.Producer)", "if code == kafka.ErrNone && int64(s.now.Mono)/1e6%4 == 0 {\ncode = kafka.ErrNotEnoughReplicas\n}\ndelete(a.h.admissions, a.of.Producer)"}},
 		},
 		{
 			Name: "revocation-without-timeout", Scenario: "consumer-groups", By: []string{"deadlines"},
@@ -112,7 +112,7 @@ func narrowedAllowances() []Plant {
 		{
 			Name: "min-insync-of-two-at-least", Scenario: "cluster", By: causes,
 			About: "a leader that is alone in the ISR rejects acks=all, although min.insync.replicas is 1",
-			Edits: []Edit{{"broker/replica/produce.go", "Replica.checkAppend", "p.Acks == AcksAll && r.belowMinISR()", "p.Acks == AcksAll && (r.belowMinISR() || len(r.role.ISR) < min(2, len(r.role.Replicas)))"}},
+			Edits: []Edit{{"broker/partition/replica/produce.go", "Replica.checkAppend", "p.Acks == AcksAll && r.belowMinISR()", "p.Acks == AcksAll && (r.belowMinISR() || len(r.role.ISR) < min(2, len(r.role.Replicas)))"}},
 		},
 	}
 }

@@ -11,7 +11,7 @@ func encryption() []Plant {
 		{
 			Name: "coordinator-not-sealed", Scenario: "encryption", By: by,
 			About: "coordinators append their records in plaintext",
-			Edits: []Edit{{"broker/shard/coordinator.go", "hostedCoordinator.Append", "if err := h.seal(&p.Batch, &p.Data); err != nil {", "if err != nil {"}},
+			Edits: []Edit{{"broker/partition/shard/coordinator.go", "hostedCoordinator.Append", "if err := h.seal(&p.Batch, &p.Data); err != nil {", "if err != nil {"}},
 		},
 		{
 			Name: "sealed-tombstones-stay", Scenario: "encryption", By: []string{"beliefs"},

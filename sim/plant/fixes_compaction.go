@@ -114,7 +114,7 @@ func (k *Keys) Len() int { return k.len }`},
 			// compacted again until the broker restarts.
 			Name: "kafka-9133", Scenario: "compaction",
 			About: "the cleaner abandons a log whose start offset is above the base offset of the active segment",
-			Edits: []Edit{{"broker/cleaner/cleaner.go", "Cleaner.candidate", "Cleaned: v.Cleaned}, now)", `Cleaned: v.Cleaned}, now)
+			Edits: []Edit{{"broker/partition/cleaner/cleaner.go", "Cleaner.candidate", "Cleaned: v.Cleaned}, now)", `Cleaned: v.Cleaned}, now)
 	if k.failed == nil && x.plan.From > x.active().Base {
 		k.failed, k.again, k.failedStart = errors.New("the first dirty offset is in the active segment"), 0, 1<<62
 		c.cfg.Events.Emit(CleaningFailed{Topic: l.Partition.Topic(), Partition: l.Partition.ID().Partition, Err: k.failed})

@@ -191,7 +191,7 @@ func groupFixes() []Plant {
 			// The coordinator returns COORDINATOR_LOAD_IN_PROGRESS indefinitely.
 			Name: "kafka-9065", Scenario: "group-lifecycles",
 			About: "a coordinator's load never completes if its log ends with compacted offsets",
-			Edits: []Edit{{"broker/shard/loader.go", "loader.load", "if next > at {", `if n := len(batches); n > 0 && next >= j.upTo && batches[n-1].header.Count == 0 && !batches[n-1].header.HasProducer() {
+			Edits: []Edit{{"broker/partition/shard/loader.go", "loader.load", "if next > at {", `if n := len(batches); n > 0 && next >= j.upTo && batches[n-1].header.Count == 0 && !batches[n-1].header.HasProducer() {
 			return
 		}
 		if next > at {`}},

@@ -8,7 +8,7 @@ func transactionFixes() []Plant {
 		{
 			Name: "kafka-14884", Scenario: "transactions", Conditions: "aim=dam races=all faults=none", Duration: 20 * time.Second,
 			About: "a batch is appended although its transaction ended while the coordinator verified it",
-			Edits: []Edit{{"broker/shard/admission.go", "Handle.ended", "a.stale = true", "a.stale = false"}},
+			Edits: []Edit{{"broker/partition/shard/admission.go", "Handle.ended", "a.stale = true", "a.stale = false"}},
 		},
 		{
 			Name: "kafka-5610", Scenario: "transactions",
@@ -23,9 +23,9 @@ func transactionFixes() []Plant {
 			Name: "kafka-16352", Scenario: "transactions",
 			About: "a late response to an earlier coordinator's marker cancels the current wait for markers, so the transaction never completes",
 			Edits: []Edit{
-				{"broker/shard/coordinator.go", "sendResult", "type sendResult struct {", "type sendResult struct {\nbody kmsg.Request\n"},
-				{"broker/shard/coordinator.go", "hostedCoordinator.send", "&sendResult{", "&sendResult{body: r.Body,"},
-				{"broker/shard/coordinator.go", "sendResult.on", "func (m *sendResult) on(s *Shard) {", `func (m *sendResult) on(s *Shard) {
+				{"broker/partition/shard/coordinator.go", "sendResult", "type sendResult struct {", "type sendResult struct {\nbody kmsg.Request\n"},
+				{"broker/partition/shard/coordinator.go", "hostedCoordinator.send", "&sendResult{", "&sendResult{body: r.Body,"},
+				{"broker/partition/shard/coordinator.go", "sendResult.on", "func (m *sendResult) on(s *Shard) {", `func (m *sendResult) on(s *Shard) {
 	if hc := m.h.coord; !m.h.closed && hc.load.Load() != m.load {
 		if x, ok := hc.runtime.Machine().(interface{ DropMarkers(kmsg.Request) }); ok {
 			x.DropMarkers(m.body)
@@ -46,7 +46,7 @@ type sent struct {`},
 		{
 			Name: "redpanda-49803112", Scenario: "transactions",
 			About: "a read_committed fetch includes the batch at the last stable offset",
-			Edits: []Edit{{"broker/replica/fetch.go", "Replica.Fetch", "upTo = a.LastStable", `upTo = a.LastStable
+			Edits: []Edit{{"broker/partition/replica/fetch.go", "Replica.Fetch", "upTo = a.LastStable", `upTo = a.LastStable
 		end := upTo
 		for at := r.log.StartOf(upTo); at.Segment >= 0 && end < r.hw && r.log.StartOf(end) == at; {
 			end++
@@ -98,7 +98,7 @@ type sent struct {`},
 			// offset of an undecided record, or an offset beyond the latest offset that it can read.
 			Name: "kafka-5522", Scenario: "transactions",
 			About: "a read_committed search by timestamp returns offsets at or above the last stable offset",
-			Edits: []Edit{{"broker/replica/listoffset.go", "Replica.ListOffset", "return r.searchTime(q.Timestamp, upTo, unsettled)", "return r.searchTime(q.Timestamp, max(upTo, r.hw), unsettled)"}},
+			Edits: []Edit{{"broker/partition/replica/listoffset.go", "Replica.ListOffset", "return r.searchTime(q.Timestamp, upTo, unsettled)", "return r.searchTime(q.Timestamp, max(upTo, r.hw), unsettled)"}},
 		},
 		{
 			// A topic is deleted while a transaction includes it. The coordinator waits for the topic's

@@ -62,14 +62,14 @@ func Histories() []Plant {
 		{
 			Name: "history-kafka-14704", Scenario: "reads-from-a-former-leader", By: order,
 			About: "a former leader adopts the new high watermark before it truncates its tail",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.takeResponse", "r.diverged(now, a.Diverging, ready)", "if r.leaderHW < 0 {\nr.leaderHW, ready.Backoff = a.HighWatermark, true\nbreak\n}\nr.diverged(now, a.Diverging, ready)"}},
+			Edits: []Edit{{"broker/partition/replica/follower.go", "Replica.takeResponse", "r.diverged(now, a.Diverging, ready)", "if r.leaderHW < 0 {\nr.leaderHW, ready.Backoff = a.HighWatermark, true\nbreak\n}\nr.diverged(now, a.Diverging, ready)"}},
 		},
 		{
 			Name: "history-kafka-10706", Scenario: "elections-without-appends", By: []string{"liveness"},
 			About: "a follower fetches with an epoch that has no records, and truncates its log indefinitely",
 			Edits: []Edit{
-				{"broker/replica/follower.go", "Replica.follow", "r.log.DropEmptyEpochs()", ""},
-				{"broker/replica/follower.go", "Replica.ask", "Offset: max(r.leo, r.fetchFrom), LastEpoch: r.log.EpochBefore(r.leo),", "Offset: max(r.leo, r.fetchFrom), LastEpoch: r.log.LatestEpoch().Epoch,"},
+				{"broker/partition/replica/follower.go", "Replica.follow", "r.log.DropEmptyEpochs()", ""},
+				{"broker/partition/replica/follower.go", "Replica.ask", "Offset: max(r.leo, r.fetchFrom), LastEpoch: r.log.EpochBefore(r.leo),", "Offset: max(r.leo, r.fetchFrom), LastEpoch: r.log.LatestEpoch().Epoch,"},
 			},
 		},
 		{
@@ -102,7 +102,7 @@ func Histories() []Plant {
 		{
 			Name: "history-kip-360-elsewhere", Scenario: "retry-on-new-leader", By: []string{"log-order", "idempotence"},
 			About: "a follower deletes a producer's state with its last records, and accepts a duplicate batch as the leader",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.applyResponse", "r.raiseLogStart(min(a.LogStart, r.leo), 0, ready)", "r.raiseLogStart(min(a.LogStart, r.leo), 0, ready)\nr.log.Producers().Expire(math.MaxInt64, r.log.LogStart())"}},
+			Edits: []Edit{{"broker/partition/replica/follower.go", "Replica.applyResponse", "r.raiseLogStart(min(a.LogStart, r.leo), 0, ready)", "r.raiseLogStart(min(a.LogStart, r.leo), 0, ready)\nr.log.Producers().Expire(math.MaxInt64, r.log.LogStart())"}},
 		},
 		{
 			Name: "history-kafka-12890", Scenario: "member-never-syncs", By: []string{"liveness", "groups"},

@@ -9,7 +9,7 @@ func mirrors() []Plant {
 		{
 			Name: "mirror-appends-at-any-offset", Scenario: "mirror", Duration: time.Minute, By: by,
 			About: "a mirror topic appends the batches of a stale instance again",
-			Edits: []Edit{{"broker/replica/mirror.go", "Replica.appendCopies", "if first := batches[0].BaseOffset; first != r.log.Next() {",
+			Edits: []Edit{{"broker/partition/replica/mirror.go", "Replica.appendCopies", "if first := batches[0].BaseOffset; first != r.log.Next() {",
 				"for i, rest, shift := 0, p.Data.Bytes, r.log.Next()-batches[0].BaseOffset; i < len(batches); i++ {\nbatches[i].BaseOffset += shift\nbatch.SetBaseOffset(rest, batches[i].BaseOffset)\nrest = rest[batches[i].Size:]\n}\nif first := batches[0].BaseOffset; first != r.log.Next() {"}},
 		},
 		{
@@ -21,8 +21,8 @@ func mirrors() []Plant {
 			Name: "failover-keeps-transactions-open", Scenario: "mirror", By: by,
 			About: "a failover resets the producer state without aborting the open transactions, whose records become visible",
 			Edits: []Edit{
-				{"broker/replica/mirror.go", "Replica.abortAll", "if e.FirstTxnOffset < 0 {", "if e.FirstTxnOffset < 0 || now.Wall > 0 {"},
-				{"broker/replica/mirror.go", "Replica.executeMirrorOp", "if r.log.Producers().FirstUnstable() >= 0 {", "if now.Wall < 0 {"},
+				{"broker/partition/replica/mirror.go", "Replica.abortAll", "if e.FirstTxnOffset < 0 {", "if e.FirstTxnOffset < 0 || now.Wall > 0 {"},
+				{"broker/partition/replica/mirror.go", "Replica.executeMirrorOp", "if r.log.Producers().FirstUnstable() >= 0 {", "if now.Wall < 0 {"},
 			},
 		},
 		{

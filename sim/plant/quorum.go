@@ -23,7 +23,7 @@ func quorum() []Plant {
 		{
 			Name: "all-is-committed", Scenario: "restart-behind-high-watermark", By: []string{"log-order", "liveness"},
 			About: "a starting replica treats its whole log as committed",
-			Edits: []Edit{{"broker/replica/replica.go", "New", "hw := min(max(st.HighWatermark, st.LogStart), st.End)", "hw := st.End"}},
+			Edits: []Edit{{"broker/partition/replica/replica.go", "New", "hw := min(max(st.HighWatermark, st.LogStart), st.End)", "hw := st.End"}},
 		},
 		{
 			Name: "deletion-by-leader-alone", Scenario: "records-deleted", By: []string{"retention"}, Without: []guard.Rule{guard.L7Whole},
@@ -37,7 +37,7 @@ func quorum() []Plant {
 		{
 			Name: "coordinator-loads-committed", Scenario: "power-loss-all", By: []string{"groups", "registers"},
 			About: "a new coordinator loads its log only up to a lagging high watermark and misses later offsets",
-			Edits: []Edit{{"broker/shard/coordinator.go", "hostedCoordinator.begin", "from: st.LogStart, upTo: st.Next}", "from: st.LogStart, upTo: st.HighWatermark}"}},
+			Edits: []Edit{{"broker/partition/shard/coordinator.go", "hostedCoordinator.begin", "from: st.LogStart, upTo: st.Next}", "from: st.LogStart, upTo: st.HighWatermark}"}},
 		},
 		{
 			Name: "stalled-directory-leads", Scenario: "directory-fails", By: []string{"liveness"},
@@ -52,14 +52,14 @@ func quorum() []Plant {
 			Name: "followers-give-what-they-have", Scenario: "reads-from-a-former-leader", By: order,
 			About: "a follower serves uncommitted records to consumers",
 			Edits: []Edit{
-				{"broker/replica/fetch.go", "Replica.Fetch", "case f.Offset > r.hw && !r.leading():", "case f.Offset > r.leo:"},
-				{"broker/replica/fetch.go", "Replica.Fetch", "upTo := a.HighWatermark", "if !r.leading() {\na.HighWatermark = r.leo\n}\nupTo := a.HighWatermark"},
+				{"broker/partition/replica/fetch.go", "Replica.Fetch", "case f.Offset > r.hw && !r.leading():", "case f.Offset > r.leo:"},
+				{"broker/partition/replica/fetch.go", "Replica.Fetch", "upTo := a.HighWatermark", "if !r.leading() {\na.HighWatermark = r.leo\n}\nupTo := a.HighWatermark"},
 			},
 		},
 		{
 			Name: "copies-unchecked", Scenario: "bit-rot-one-replica", By: order,
 			About: "a follower appends its leader's data without verifying the checksum",
-			Edits: []Edit{{"broker/fetcher/response.go", "parse", "err = batch.CheckCRC(bytes)", "err = nil"}},
+			Edits: []Edit{{"broker/partition/fetcher/response.go", "parse", "err = batch.CheckCRC(bytes)", "err = nil"}},
 		},
 		{
 			Name: "snapshot-without-producer-ids", Scenario: "rolling-kills", By: []string{"idempotence", "quorum"},
@@ -106,7 +106,7 @@ func quorum() []Plant {
 		{
 			Name: "leads-on", Scenario: "leader-isolated", By: []string{"log-order", "liveness"},
 			About: "a leader does not step down when it learns of a new leader",
-			Edits: []Edit{{"broker/replica/role.go", "Replica.Apply", "r.offline() || r.foreign(&role) {", "r.offline() || r.foreign(&role) || r.leading() && role.Leader >= 0 && role.Leader != r.cfg.NodeID {"}},
+			Edits: []Edit{{"broker/partition/replica/role.go", "Replica.Apply", "r.offline() || r.foreign(&role) {", "r.offline() || r.foreign(&role) || r.leading() && role.Leader >= 0 && role.Leader != r.cfg.NodeID {"}},
 		},
 		{
 			Name: "settings-unheard", Scenario: "reconfigure-and-reassign", By: []string{"registers", "quorum"},

@@ -8,57 +8,57 @@ func replicated() []Plant {
 		{
 			Name: "ack-by-leader-alone", Scenario: "leader-isolated", By: []string{"log-order"},
 			About: "the high watermark does not wait for followers",
-			Edits: []Edit{{"broker/replica/watermark.go", "Replica.commitLimit", "if !r.inMaximalISR(f.broker) {", "if f.broker >= 0 {"}},
+			Edits: []Edit{{"broker/partition/replica/watermark.go", "Replica.commitLimit", "if !r.inMaximalISR(f.broker) {", "if f.broker >= 0 {"}},
 		},
 		{
 			Name: "fetched-is-durable", Scenario: "power-loss-all", Conditions: "faults=none,disk-slow:500ms", By: []string{"log-order"},
 			About: "the leader counts data that a follower has written but not synced",
-			Edits: []Edit{{"broker/replica/positions.go", "Replica.storedBy", "r.enforces(guard.L4Durable)", "r.leo < 0"}},
+			Edits: []Edit{{"broker/partition/replica/positions.go", "Replica.storedBy", "r.enforces(guard.L4Durable)", "r.leo < 0"}},
 		},
 		{
 			Name: "report-before-sync", Scenario: "power-loss-all", Conditions: "faults=none,disk-slow:500ms", By: []string{"log-order"},
 			About: "a follower reports written data as durable",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.reportable", "return r.committable(), r.startDurable", "return r.leo, r.startDurable"}},
+			Edits: []Edit{{"broker/partition/replica/follower.go", "Replica.reportable", "return r.committable(), r.startDurable", "return r.leo, r.startDurable"}},
 		},
 		{
 			Name: "min-insync-ignored", Scenario: "cluster", By: []string{"log-order", "anomalies"},
 			About: "the high watermark advances while the ISR is below min.insync.replicas",
-			Edits: []Edit{{"broker/replica/watermark.go", "Replica.isrEnd", "r.enforces(guard.L3MinISR)", "r.leo < 0"}},
+			Edits: []Edit{{"broker/partition/replica/watermark.go", "Replica.isrEnd", "r.enforces(guard.L3MinISR)", "r.leo < 0"}},
 		},
 		{
 			Name: "stops-following", Scenario: "cluster", By: []string{"log-order"},
 			About: "a follower stops fetching when its log reaches a certain length",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.NextAsk", "if !r.mayRequest() {", "if !r.mayRequest() || r.cfg.NodeID == 3 && r.leo >= 20 {"}},
+			Edits: []Edit{{"broker/partition/replica/follower.go", "Replica.NextAsk", "if !r.mayRequest() {", "if !r.mayRequest() || r.cfg.NodeID == 3 && r.leo >= 20 {"}},
 		},
 		{
 			Name: "begins-anew-without-producers", Scenario: "retry-on-restarted-log", By: []string{"log-order", "idempotence"},
 			About: "a follower whose log restarts above deleted records loses their producer state",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.takeResponse", "r.restart(now, a.LogStart, a.Producers, ready)", "r.restart(now, a.LogStart, nil, ready)"}},
+			Edits: []Edit{{"broker/partition/replica/follower.go", "Replica.takeResponse", "r.restart(now, a.LogStart, a.Producers, ready)", "r.restart(now, a.LogStart, nil, ready)"}},
 		},
 		{
 			Name: "removal-at-once", Scenario: "leader-isolated", By: []string{"log-order"},
 			About: "the leader stops waiting for an ISR member before the controller has confirmed its removal",
-			Edits: []Edit{{"broker/replica/watermark.go", "Replica.inMaximalISR", "r.enforces(guard.L3Removal)", "r.leo < 0"}},
+			Edits: []Edit{{"broker/partition/replica/watermark.go", "Replica.inMaximalISR", "r.enforces(guard.L3Removal)", "r.leo < 0"}},
 		},
 		{
 			Name: "truncates-to-high-watermark", Scenario: "cluster", By: []string{"log-order", "beliefs"},
 			About: "a follower truncates to its own high watermark when the leader changes, as Kafka did before KIP-101",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.follow", "r.enforces(guard.F1Diverge)", "r.leo < 0"}},
+			Edits: []Edit{{"broker/partition/replica/follower.go", "Replica.follow", "r.enforces(guard.F1Diverge)", "r.leo < 0"}},
 		},
 		{
 			Name: "never-diverges", Scenario: "pause-leader", By: []string{"log-order"},
 			About: "a leader does not report that a follower's log has diverged",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.toFollower", "r.enforces(guard.L2Diverging)", "epoch < -1"}},
+			Edits: []Edit{{"broker/partition/replica/leader.go", "Replica.toFollower", "r.enforces(guard.L2Diverging)", "epoch < -1"}},
 		},
 		{
 			Name: "joins-without-catching-up", Scenario: "joins-below-epoch-start", By: []string{"log-order"},
 			About: "a replica joins the ISR before it has all committed records",
-			Edits: []Edit{{"broker/replica/isr.go", "Replica.mayJoin", "r.enforces(guard.L5HighWatermark)", "r.leo < 0"}, {"broker/replica/isr.go", "Replica.mayJoin", "r.enforces(guard.L5EpochStart)", "r.leo < 0"}},
+			Edits: []Edit{{"broker/partition/replica/isr.go", "Replica.mayJoin", "r.enforces(guard.L5HighWatermark)", "r.leo < 0"}, {"broker/partition/replica/isr.go", "Replica.mayJoin", "r.enforces(guard.L5EpochStart)", "r.leo < 0"}},
 		},
 		{
 			Name: "positions-outlive-restarts", Scenario: "follower-returns-empty", By: []string{"log-order"},
 			About: "a follower's progress still counts after it registers again",
-			Edits: []Edit{{"broker/replica/positions.go", "Replica.renewFollower", "r.enforces(guard.L4Forget)", "r.leo < 0"}},
+			Edits: []Edit{{"broker/partition/replica/positions.go", "Replica.renewFollower", "r.enforces(guard.L4Forget)", "r.leo < 0"}},
 		},
 		{
 			Name: "last-known-leads-whatever-it-has", Scenario: "last-back-is-empty", By: []string{"log-order"},
@@ -68,7 +68,7 @@ func replicated() []Plant {
 		{
 			Name: "latest-before-settled", Scenario: "latest-offset-goes-back", By: []string{"log-order", "lookups"},
 			About: "a new leader returns the latest offset before it knows the high watermark (KIP-207)",
-			Edits: []Edit{{"broker/replica/listoffset.go", "Replica.ListOffset", "r.enforces(guard.L6Latest)", "!r.enforces(guard.L6Latest)"}},
+			Edits: []Edit{{"broker/partition/replica/listoffset.go", "Replica.ListOffset", "r.enforces(guard.L6Latest)", "!r.enforces(guard.L6Latest)"}},
 		},
 		{
 			Name: "full-leader-stays", Scenario: "full-leader", By: []string{"liveness"},
@@ -78,7 +78,7 @@ func replicated() []Plant {
 		{
 			Name: "lag-without-end", Scenario: "slow-follower", By: []string{"liveness"},
 			About: "a lagging follower stays in the ISR",
-			Edits: []Edit{{"broker/replica/positions.go", "Replica.lags", "now.Mono.Sub(f.caughtUp) > r.cfg.LagMax", "now.Mono.Sub(f.caughtUp) > 100*r.cfg.LagMax"}},
+			Edits: []Edit{{"broker/partition/replica/positions.go", "Replica.lags", "now.Mono.Sub(f.caughtUp) > r.cfg.LagMax", "now.Mono.Sub(f.caughtUp) > 100*r.cfg.LagMax"}},
 		},
 		{
 			Name: "deaf-controller-stays", Scenario: "degraded-minority", By: []string{"liveness"},
@@ -143,7 +143,7 @@ func replicated() []Plant {
 		{
 			Name: "raised-retention-ignored", Scenario: "everything", Conditions: "features=none,retention faults=none", Duration: 40 * time.Second, By: []string{"retention"},
 			About: "an open replica keeps its retention limits when the topic's limits are removed",
-			Edits: []Edit{{"broker/replica/replica.go", "Replica.SetConfig", "r.cfg = cfg", "if cfg.Log.RetentionMs < 0 {\ncfg.Log.RetentionMs, cfg.Log.RetentionBytes = r.cfg.Log.RetentionMs, r.cfg.Log.RetentionBytes\n}\nr.cfg = cfg"}},
+			Edits: []Edit{{"broker/partition/replica/replica.go", "Replica.SetConfig", "r.cfg = cfg", "if cfg.Log.RetentionMs < 0 {\ncfg.Log.RetentionMs, cfg.Log.RetentionBytes = r.cfg.Log.RetentionMs, r.cfg.Log.RetentionBytes\n}\nr.cfg = cfg"}},
 		},
 		{
 			Name: "metadata-log-unsynced", Scenario: "voter-loses-power", By: []string{"quorum", "log-order"},

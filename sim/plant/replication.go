@@ -23,7 +23,7 @@ func replication() []Plant {
 		{
 			Name: "rule-asked-for", Scenario: "isr-expansion-unconfirmed", By: by,
 			About: "a leader waits for a joining replica only after the controller has responded",
-			Edits: []Edit{{"broker/replica/watermark.go", "Replica.inMaximalISR", "r.enforces(guard.L3Pending)", "!r.isr.inFlight"}},
+			Edits: []Edit{{"broker/partition/replica/watermark.go", "Replica.inMaximalISR", "r.enforces(guard.L3Pending)", "!r.isr.inFlight"}},
 		},
 		{
 			Name: "rule-committed-stays", Scenario: "unclean-forbidden", By: by, Without: []guard.Rule{guard.C1Clean, guard.F1Committed},

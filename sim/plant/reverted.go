@@ -43,12 +43,12 @@ func reverted() []Plant {
 		{
 			Name: "max-timestamp-before-settled", Scenario: "latest-offset-goes-back",
 			About: "a new leader returns the maximum timestamp before it knows the high watermark",
-			Edits: []Edit{{"broker/replica/listoffset.go", "Replica.searchTime", "timestamp == TimestampMax && unsettled != kafka.ErrNone", "false"}},
+			Edits: []Edit{{"broker/partition/replica/listoffset.go", "Replica.searchTime", "timestamp == TimestampMax && unsettled != kafka.ErrNone", "false"}},
 		},
 		{
 			Name: "stale-lag-timer", Scenario: "controller-minority",
 			About: "a follower joins the ISR with the lag timer that ran while it was offline",
-			Edits: []Edit{{"broker/replica/positions.go", "Replica.renewFollowers", "f.catchUp(now)", ""}},
+			Edits: []Edit{{"broker/partition/replica/positions.go", "Replica.renewFollowers", "f.catchUp(now)", ""}},
 		},
 		{
 			Name: "interrupted-creation-stays", Scenario: "churn", Conditions: "faults=none,kill-at:500ms",

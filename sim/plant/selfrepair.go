@@ -2,7 +2,7 @@ package plant
 
 // selfRepair returns the bugs in the repair of corrupt replicas.
 func selfRepair() []Plant {
-	const repair = "broker/internal/repair/"
+	const repair = "broker/partition/repair/"
 	return []Plant{
 		{
 			Name: "scrubber-skips-active-segment", Scenario: "self-repair", By: []string{"liveness"},

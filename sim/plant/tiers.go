@@ -16,7 +16,7 @@ func tiers() []Plant {
 			Name: "tier-counts-bytes-twice", Scenario: "tiered", By: []string{"retention"},
 			About: "segments that are in both tiers count twice toward retention.bytes (KAFKA-20732)",
 			Edits: []Edit{
-				{"broker/replica/tier.go", "Replica.TierState", "segments[first+1].Base <= s.Root.Next() {", "segments[first+1].Base < 0 {"},
+				{"broker/partition/replica/tier.go", "Replica.TierState", "segments[first+1].Base <= s.Root.Next() {", "segments[first+1].Base < 0 {"},
 				{tierDir + "policy/retention.go", "NewRetention", "r.surplus += l.unique(i)", "r.surplus += l.Segments[i].Size"},
 			},
 		},
@@ -54,7 +54,7 @@ func tiers() []Plant {
 		{
 			Name: "tier-starts-at-local-start", Scenario: "tiered", By: []string{"retention"},
 			About: "a new leader moves the log start offset to the first offset on its disk (KAFKA-15351)",
-			Edits: []Edit{{"broker/replica/role.go", "Replica.lead", "r.wantStart = 0", "r.wantStart = r.log.LogStart()"}},
+			Edits: []Edit{{"broker/partition/replica/role.go", "Replica.lead", "r.wantStart = 0", "r.wantStart = r.log.LogStart()"}},
 		},
 		{
 			Name: "tier-max-timestamp-is-local", Scenario: "tiered", By: []string{"lookups"},
@@ -89,7 +89,7 @@ func Directed() []Plant {
 		{
 			Name: "full-disk-removes-only-copy", By: []string{"TestLostObjectKeepsItsSegmentBeforeTheFirstTick"},
 			About: "a full disk removes the segment of a lost object before the shard has limited such removals",
-			Edits: []Edit{{"broker/shard/tier.go", "Handle.FreeSpace", "s.updateKept(h)", ""}},
+			Edits: []Edit{{"broker/partition/shard/tier.go", "Handle.FreeSpace", "s.updateKept(h)", ""}},
 		},
 		{
 			Name: "tier-load-ends-with-fetch", By: []string{"TestTierLoadOutlivesItsFetch"},

@@ -15,7 +15,7 @@ func transactions() []Plant {
 		{
 			Name: "markers-sent-too-soon", Scenario: "transactions", By: append(by, "beliefs"),
 			About: "markers are sent before the decision is replicated, so a new coordinator may decide differently",
-			Edits: []Edit{{"broker/coord/runtime.go", "Runtime.apply", "for i := range out.Sends {\nr.sends = append(r.sends, waitingSend{after: r.end, send: out.Sends[i]})\n}", "for _, send := range out.Sends {\nr.cfg.Send(send)\n}"}},
+			Edits: []Edit{{"broker/partition/coord/runtime.go", "Runtime.apply", "for i := range out.Sends {\nr.sends = append(r.sends, waitingSend{after: r.end, send: out.Sends[i]})\n}", "for _, send := range out.Sends {\nr.cfg.Send(send)\n}"}},
 		},
 		{
 			Name: "timeout-keeps-the-epoch", Scenario: "transactions", By: by,
@@ -77,7 +77,7 @@ func transactions() []Plant {
 
 // around returns the transaction bugs in partitions, groups and reads.
 func around(by []string) []Plant {
-	const group, seglog, logdir, shard = "broker/group/", "broker/storage/seglog/", "broker/storage/seglog/logdir/", "broker/shard/"
+	const group, seglog, logdir, shard = "broker/group/", "broker/storage/seglog/", "broker/storage/seglog/logdir/", "broker/partition/shard/"
 	return []Plant{
 		{
 			Name: "no-admission", Scenario: "transactions", By: by,
@@ -97,7 +97,7 @@ func around(by []string) []Plant {
 		{
 			Name: "open-transactions-are-read", Scenario: "transactions", By: by,
 			About: "read_committed consumers receive records of open transactions",
-			Edits: []Edit{{"broker/replica/watermark.go", "Replica.lastStable", "return min(max(first, r.log.LogStart(), r.logStart()), r.hw)", "return max(min(max(first, r.log.LogStart(), r.logStart()), r.hw), r.hw)"}},
+			Edits: []Edit{{"broker/partition/replica/watermark.go", "Replica.lastStable", "return min(max(first, r.log.LogStart(), r.logStart()), r.hw)", "return max(min(max(first, r.log.LogStart(), r.logStart()), r.hw), r.hw)"}},
 		},
 		{
 			Name: "aborts-not-listed", Scenario: "transactions", By: by,

@@ -4,7 +4,7 @@ import "time"
 
 // zones returns the bugs in replication through the object store.
 func zones() []Plant {
-	const relay = "broker/internal/relay/"
+	const relay = "broker/partition/relay/"
 	plants := []Plant{
 		{
 			Name: "path-property-ignored", About: "a topic continues to use the store after its path has changed to the network",
@@ -24,7 +24,7 @@ func zones() []Plant {
 		},
 		{
 			Name: "lost-reference-keeps-stream", About: "a follower does not request the records of a lost reference",
-			Edits: []Edit{{"broker/fetcher/store.go", "link.deliver", "a.Step = replica.StreamLast", "a.Step = replica.StreamNext"}},
+			Edits: []Edit{{"broker/partition/fetcher/store.go", "link.deliver", "a.Step = replica.StreamLast", "a.Step = replica.StreamNext"}},
 		},
 		{
 			Name: "store-awaited-too-long", About: "a follower waits for a bundle for longer than it may lag",

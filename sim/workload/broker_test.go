@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/group"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/transport"
 	"github.com/moldau/moldau/sim/records"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 )
 
 // joins tracks the replicas that a process, as their leader, has proposed for the ISR.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/moldau/moldau/broker/fetcher"
+	"github.com/moldau/moldau/broker/partition/fetcher"
 )
 
 // TestUnsoundIsReported checks that the leader that sent corrupt records is reported. The leader

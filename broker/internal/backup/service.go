@@ -21,7 +21,7 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metaimage/published"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"

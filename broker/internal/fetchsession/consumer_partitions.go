@@ -2,7 +2,7 @@ package fetchsession
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 )
 
 // Key identifies a partition in a session.

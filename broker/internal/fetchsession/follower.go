@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )

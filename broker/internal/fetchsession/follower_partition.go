@@ -2,9 +2,9 @@ package fetchsession
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/policy/quota"
-	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -2,8 +2,8 @@ package fetchsession
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/broker/partition/shard"
 )
 
 // Queue marks a partition for the next shard query.

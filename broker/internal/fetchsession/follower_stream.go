@@ -1,7 +1,7 @@
 package fetchsession
 
 import (
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/internal/base/ring"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"

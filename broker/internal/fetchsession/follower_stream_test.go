@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 )
 
 // streams is a session whose partitions have one log directory each, unless a test changes that.

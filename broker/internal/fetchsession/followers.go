@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/policy/telemetry"
 	"github.com/moldau/moldau/broker/policy/tenancy"
-	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/broker/txn"
 	"github.com/moldau/moldau/clock"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/peerhealth"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/api"
-	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
+	"github.com/moldau/moldau/broker/partition/relay"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/internal/tier/remote"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/storage/batch"
 )
 

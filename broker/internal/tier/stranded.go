@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/internal/tier/format"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/protocol/storeapi"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/internal/tier/policy"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/internal/simhook/bound"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/internal/simhook/mark"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/world"

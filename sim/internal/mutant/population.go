@@ -14,8 +14,8 @@ import (
 
 // Population lists the directories that are mutated, including their subdirectories.
 var Population = []string{
-	"broker/cleaner", "broker/controller", "broker/coord", "broker/fetcher", "broker/group",
-	"broker/internal/share", "broker/quorum", "broker/replica", "broker/storage/seglog", "broker/txn",
+	"broker/partition/cleaner", "broker/controller", "broker/partition/coord", "broker/partition/fetcher", "broker/group",
+	"broker/internal/share", "broker/quorum", "broker/partition/replica", "broker/storage/seglog", "broker/txn",
 }
 
 var (

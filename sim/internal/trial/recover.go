@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/disk/memfs"

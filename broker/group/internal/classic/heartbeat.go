@@ -3,8 +3,8 @@ package classic
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // handleHeartbeat handles Heartbeat (key 12), versions 0 to 4. Version 3 adds instance IDs

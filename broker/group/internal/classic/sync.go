@@ -3,9 +3,9 @@ package classic
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // handleSync handles SyncGroup (key 14), versions 0 to 5. Version 3 adds instance IDs (KIP-345).

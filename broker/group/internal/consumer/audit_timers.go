@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // renewer returns the ID of the member whose request the group has accepted, or "". req is nil for a tick.

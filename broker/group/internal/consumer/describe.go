@@ -3,9 +3,9 @@ package consumer
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/modern"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // Member types in ConsumerGroupDescribe (KIP-1099).

@@ -2,9 +2,9 @@ package consumer
 
 import (
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/modern"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // Group is a consumer group. It implements core.Group.

@@ -1,12 +1,12 @@
 package consumer
 
 import (
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/classic"
 	"github.com/moldau/moldau/broker/group/internal/codec"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/modern"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // Listing implements core.Group.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/codec"
 	"github.com/moldau/moldau/broker/group/internal/modern"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/clock"
 )
 

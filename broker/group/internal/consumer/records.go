@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/codec"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/modern"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // Record types, with the names of Kafka's schemas.

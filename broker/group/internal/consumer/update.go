@@ -1,9 +1,9 @@
 package consumer
 
 import (
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/modern"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // update is a pending change of one member, from a request of either protocol.

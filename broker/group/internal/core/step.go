@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/simhook/bound"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/broker/coord"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // TestBatchesSplitAtCheckpoints checks that a new batch starts only if the current batch is full, and

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // Snapshot returns a copy of the target that later changes do not affect.

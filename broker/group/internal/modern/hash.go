@@ -3,8 +3,8 @@ package modern
 import (
 	"hash/fnv"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/codec"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 

@@ -3,8 +3,8 @@ package modern
 import (
 	"testing"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // uniformCluster is a cluster in which all topics except "missing" have the same properties.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/codec"
 	"github.com/moldau/moldau/broker/group/internal/core"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // Target is a group's target assignment. A is the assignment of one member.

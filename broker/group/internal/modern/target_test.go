@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 func partitionsOf(topic byte, indexes ...int32) (list []Partition) {

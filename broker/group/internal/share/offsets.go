@@ -5,11 +5,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/modern"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // unknownPartition is Kafka's message for UNKNOWN_TOPIC_OR_PARTITION.

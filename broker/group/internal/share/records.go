@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/codec"
 	"github.com/moldau/moldau/broker/group/internal/modern"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // Record types of share groups in __consumer_offsets.

@@ -12,10 +12,10 @@ package share
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/modern"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 )
 
 // Type holds the share groups of one coordinator. It implements core.Type.

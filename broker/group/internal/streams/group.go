@@ -2,13 +2,13 @@ package streams
 
 import (
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/codec"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/modern"
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
 	"github.com/moldau/moldau/broker/group/internal/streams/topology"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )

@@ -3,10 +3,10 @@ package streams
 import (
 	"slices"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/codec"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -3,11 +3,11 @@ package streams
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/codec"
 	"github.com/moldau/moldau/broker/group/internal/modern"
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
 	"github.com/moldau/moldau/broker/group/internal/streams/topology"
+	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/internal/protocol/extension"
 )
 

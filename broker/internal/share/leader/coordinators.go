@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/coord"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/simhook/bound"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/fetcher"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/fetcher"
+	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/quorum"
-	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/clock/manual"
 )
 

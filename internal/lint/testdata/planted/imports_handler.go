@@ -5,7 +5,7 @@ package api
 import (
 	"github.com/moldau/moldau/broker/group"
 	_ "github.com/moldau/moldau/broker/raftmeta" // want "handlers reach the controller through its protocol"
-	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/partition/replica"
 	_ "github.com/moldau/moldau/disk/vfs" // want "never by path"
 )
 

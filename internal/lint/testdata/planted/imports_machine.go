@@ -1,10 +1,10 @@
-// in: broker/replica
+// in: broker/partition/replica
 
 package replica
 
 import (
 	_ "github.com/moldau/moldau/broker/storage/batch"
-	_ "github.com/moldau/moldau/broker/coord" // want "interact only through the shard"
+	_ "github.com/moldau/moldau/broker/partition/coord" // want "interact only through the shard"
 	_ "github.com/moldau/moldau/broker/kafka"
 	_ "github.com/moldau/moldau/broker/raftmeta" // want "returns the data to write"
 	_ "github.com/moldau/moldau/clock"

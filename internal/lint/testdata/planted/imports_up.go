@@ -4,6 +4,6 @@ package metarecord
 
 import (
 	_ "github.com/moldau/moldau/broker/storage/batch"
-	_ "github.com/moldau/moldau/broker/replica" // want "imports must point down"
+	_ "github.com/moldau/moldau/broker/partition/replica" // want "imports must point down"
 	_ "github.com/moldau/moldau/broker/server"  // want "imports must point down"
 )

@@ -1,4 +1,4 @@
-// in: broker/replica
+// in: broker/partition/replica
 
 package replica
 
