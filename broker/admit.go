@@ -3,7 +3,7 @@ package broker
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/courier"
+	"github.com/moldau/moldau/broker/cluster/courier"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/broker/cluster/quorum"
+	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/quorum"
-	"github.com/moldau/moldau/broker/uplink"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -3,11 +3,11 @@ package broker
 import (
 	"slices"
 
+	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
-	"github.com/moldau/moldau/broker/uplink"
 )
 
 func (b *Broker) dirByPath(path string) *logdir.Dir {

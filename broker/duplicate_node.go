@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/broker/uplink"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
+	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
 )

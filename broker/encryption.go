@@ -5,13 +5,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/keyring"
-	"github.com/moldau/moldau/broker/internal/reseal"
+	"github.com/moldau/moldau/broker/cluster/keyring"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
+	"github.com/moldau/moldau/broker/cluster/reseal"
 	"github.com/moldau/moldau/broker/metadata/keystate"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 )

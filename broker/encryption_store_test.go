@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker"
-	"github.com/moldau/moldau/broker/internal/keyring"
+	"github.com/moldau/moldau/broker/cluster/keyring"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/seal"

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/backup/restore"
 	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/internal/convert"
 	"github.com/moldau/moldau/broker/metadata/historyid"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/seglog"
 )
 

@@ -3,10 +3,10 @@ package broker
 import (
 	"fmt"
 
+	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/broker/partition/fetcher"
 	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/policy/quota"
-	"github.com/moldau/moldau/broker/uplink"
 )
 
 // startFetcher starts the fetcher for follower replicas.

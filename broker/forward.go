@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/uplink"
 )
 
 // controllers implements api.Controllers on top of the uplink.

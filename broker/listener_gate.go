@@ -7,10 +7,10 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/api"
+	"github.com/moldau/moldau/broker/cluster/quorum"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/quorum"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/net/transport"
 )

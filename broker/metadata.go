@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/moldau/moldau/broker/controller"
+	"github.com/moldau/moldau/broker/cluster/controller"
+	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/uplink"
 )
 
 const noMajorityAdvice = "; start a majority of the voters, or if they are permanently lost, see moldau cluster quorum recover --help"

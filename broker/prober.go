@@ -1,8 +1,8 @@
 package broker
 
 import (
+	"github.com/moldau/moldau/broker/cluster/prober"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/prober"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/clock"
 )

@@ -7,11 +7,11 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/audit"
-	"github.com/moldau/moldau/broker/identity"
+	"github.com/moldau/moldau/broker/cluster/identity"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metaimage/published"
-	"github.com/moldau/moldau/broker/raftmeta"
 )
 
 // Recovery configures RecoverQuorum.

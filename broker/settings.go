@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
+	"github.com/moldau/moldau/broker/cluster/quorum"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/identity"
-	"github.com/moldau/moldau/broker/quorum"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
 )

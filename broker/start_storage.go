@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/moldau/moldau/broker/identity"
+	"github.com/moldau/moldau/broker/cluster/identity"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metaimage/published"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/disk/vfs"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/identity"
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/moldau/moldau/broker/cluster/keyring"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
-	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/internal/protocol/backupapi"

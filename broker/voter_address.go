@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/moldau/moldau/broker/cluster/quorum"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/quorum"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/net/transport"
 )
 

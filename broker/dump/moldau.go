@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/keyring"
+	"github.com/moldau/moldau/broker/cluster/keyring"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog"

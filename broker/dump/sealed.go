@@ -9,10 +9,10 @@ import (
 	"io/fs"
 	"path"
 
-	"github.com/moldau/moldau/broker/internal/keyring"
+	"github.com/moldau/moldau/broker/cluster/keyring"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/keystate"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/broker/storage/seglog"

@@ -18,10 +18,10 @@ var (
 	services            = []string{"service", "serde", "registry", "connect", "console", "sql", "mirror", "balancer", "rest", "streams", "connect/sdk"}
 	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
 	handlers            = []string{"broker/api", "broker/internal/access", "broker/internal/fetchsession"}
-	stateMachines       = []string{"broker/partition/replica", "broker/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
-	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage", "broker/partition/replica", "broker/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/policy/quota", "broker/policy/tenancy", "broker/internal/peerhealth", "broker/policy/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy", "broker/partition/relay/bundle", "broker/partition/relay/receive"}
+	stateMachines       = []string{"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
+	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage", "broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/policy/quota", "broker/policy/tenancy", "broker/cluster/peerhealth", "broker/policy/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy", "broker/partition/relay/bundle", "broker/partition/relay/receive"}
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
-	doubles             = []string{"disk/simfs", "net/simnet", "clock/simclock", "disk/memfs", "disk/faultfs", "clock/manual", "disk/vfs/vfstest", "net/transport/transporttest", "clock/clocktest", "broker/quorum/quorumtest", "disk/object/simstore", "disk/object/objecttest"}
+	doubles             = []string{"disk/simfs", "net/simnet", "clock/simclock", "disk/memfs", "disk/faultfs", "clock/manual", "disk/vfs/vfstest", "net/transport/transporttest", "clock/clocktest", "broker/cluster/quorum/quorumtest", "disk/object/simstore", "disk/object/objecttest"}
 )
 
 // forbiddenImports lists imports that are forbidden although the layers allow them. It also lists
@@ -37,31 +37,31 @@ var forbiddenImports = [...]importRule{
 		"a state machine must not depend on requests or connections, because it is model-checked and simulated without them"},
 	{stateMachines, []string{"broker/partition/shard"},
 		"the shard drives the state machine; the model checker could not step a state machine that depends on its shard"},
-	{stateMachines, []string{"broker/storage/seglog/logdir", "broker/raftmeta"},
+	{stateMachines, []string{"broker/storage/seglog/logdir", "broker/cluster/raftmeta"},
 		"a state machine returns the data to write, and learns from an event when it is durable"},
 	{purePackages, []string{"disk/vfs", "net/transport"},
 		"a pure package must not depend on files or connections"},
 	{purePackages, []string{"internal/base/inbox", "internal/simhook/yield", "internal/base/longlock", "internal/base/life", "internal/base/histogram", "internal/base/rate", "internal/base/fair"},
 		"a pure package has a single caller and needs no queues, locks or concurrent counters"},
-	{[]string{"broker/partition/replica"}, []string{"broker/controller", "broker/group", "broker/partition/coord"},
+	{[]string{"broker/partition/replica"}, []string{"broker/cluster/controller", "broker/group", "broker/partition/coord"},
 		"state machines interact only through the shard and through records, so that each can be tested alone"},
-	{[]string{"broker/controller"}, []string{"broker/partition/replica", "broker/group", "broker/partition/coord"},
+	{[]string{"broker/cluster/controller"}, []string{"broker/partition/replica", "broker/group", "broker/partition/coord"},
 		"state machines interact only through the shard and through records, so that each can be tested alone"},
-	{[]string{"broker/group", "broker/txn", "broker/partition/coord"}, []string{"broker/partition/replica", "broker/controller"},
+	{[]string{"broker/group", "broker/txn", "broker/partition/coord"}, []string{"broker/partition/replica", "broker/cluster/controller"},
 		"a coordinator receives replayed records and append results, and must not depend on the log that stores them"},
 	{[]string{"broker/storage/seglog"}, stateMachines,
 		"the log only executes decisions that the state machines above it make"},
 	{[]string{"broker/storage/seglog"}, []string{"broker/metadata/metaimage", "broker/metadata/metarecord"},
 		"a log must be readable and recoverable without the cluster metadata"},
-	{handlers, []string{"broker/controller", "broker/quorum", "broker/raftmeta"},
+	{handlers, []string{"broker/cluster/controller", "broker/cluster/quorum", "broker/cluster/raftmeta"},
 		"handlers reach the controller through its protocol, so that a local and a remote controller behave the same"},
 	{handlers, []string{"disk/vfs"},
 		"handlers read the log through the extents that a shard planned, never by path"},
-	{[]string{"broker/server"}, []string{"broker/partition/shard", "broker/partition/replica", "broker/controller", "broker/group", "broker/partition/coord", "broker/metadata/metaimage", "broker/storage/seglog"},
+	{[]string{"broker/server"}, []string{"broker/partition/shard", "broker/partition/replica", "broker/cluster/controller", "broker/group", "broker/partition/coord", "broker/metadata/metaimage", "broker/storage/seglog"},
 		"the server only transports frames; the handlers interpret them"},
 	{[]string{"broker/partition/shard"}, []string{"net/transport", "broker/server"},
 		"a shard that waits for a socket stalls all of its partitions"},
-	{[]string{"broker/partition/shard"}, []string{"broker/controller", "broker/quorum", "broker/uplink"},
+	{[]string{"broker/partition/shard"}, []string{"broker/cluster/controller", "broker/cluster/quorum", "broker/cluster/uplink"},
 		"a shard follows the published metadata image and sends no requests"},
 	{[]string{"broker"}, []string{"internal/httpclient", "internal/security/identity", "internal/security/kerberos", "internal/security/masterkey"},
 		"the program that embeds the broker injects the clients of external systems"},

@@ -28,21 +28,21 @@ var layers = [...]struct {
 	}},
 	{"Node", []string{
 		"broker", "broker/internal/bootstrap", "broker/internal/status", "broker/internal/convert",
-		"broker/internal/backup", "broker/courier", "broker/internal/prober", "broker/quorum/quorumtest",
+		"broker/internal/backup", "broker/cluster/courier", "broker/cluster/prober", "broker/cluster/quorum/quorumtest",
 	}},
 	{"Requests", []string{
-		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/storage/consumerread", "broker/server", "broker/quorum",
-		"broker/uplink", "broker/partition/fetcher", "broker/partition/relay", "broker/internal/share/leader", "broker/partition/repair",
+		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/storage/consumerread", "broker/server", "broker/cluster/quorum",
+		"broker/cluster/uplink", "broker/partition/fetcher", "broker/partition/relay", "broker/internal/share/leader", "broker/partition/repair",
 		"broker/internal/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
 	}},
 	{"Shards and storage", []string{
-		"broker/partition/shard", "broker/partition/cleaner", "broker/storage/seglog/logdir", "broker/raftmeta", "broker/identity",
-		"broker/metadata/metaimage/published", "broker/internal/keyring", "broker/internal/reseal", "broker/storage/tail", "broker/storage/witness",
+		"broker/partition/shard", "broker/partition/cleaner", "broker/storage/seglog/logdir", "broker/cluster/raftmeta", "broker/cluster/identity",
+		"broker/metadata/metaimage/published", "broker/cluster/keyring", "broker/cluster/reseal", "broker/storage/tail", "broker/storage/witness",
 	}},
 	{"State machines", []string{
-		"broker/partition/replica", "broker/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/policy/quota",
+		"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/policy/quota",
 		"broker/internal/share", "broker/internal/tier/policy", "broker/policy/tenancy",
-		"broker/policy/telemetry", "broker/metadata/keystate", "broker/internal/peerhealth", "broker/partition/relay/bundle", "broker/partition/relay/receive",
+		"broker/policy/telemetry", "broker/metadata/keystate", "broker/cluster/peerhealth", "broker/partition/relay/bundle", "broker/partition/relay/receive",
 	}},
 	{"Broker data", []string{
 		"broker/storage/seglog", "broker/storage/batch", "broker/metadata/metaimage", "broker/metadata/metarecord", "broker/config",

@@ -11,7 +11,7 @@ import (
 // pure lists the packages whose results depend only on their input. Their subpackages are pure too,
 // unless impure lists them.
 var (
-	pure   = append(slices.Clone(purePackages), "broker/raftmeta/vigil", "internal/balance", "internal/health", "balancer/internal/policy", "sim/internal/search")
+	pure   = append(slices.Clone(purePackages), "broker/cluster/raftmeta/vigil", "internal/balance", "internal/health", "balancer/internal/policy", "sim/internal/search")
 	impure = []string{"broker/storage/seglog/logdir", "broker/metadata/metaimage/published", "internal/balance/clusterload", "internal/balance/moves", "internal/health/gather"}
 )
 

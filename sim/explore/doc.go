@@ -2,7 +2,7 @@
 // world of replicas and checks the replication contract in each state.
 //
 // A world is one partition on three brokers. It consists of the production state machines of
-// broker/partition/replica and broker/controller, a model of a disk that loses unsynced data, and a budget
+// broker/partition/replica and broker/cluster/controller, a model of a disk that loses unsynced data, and a budget
 // for each kind of fault. The search is breadth-first, so a counterexample has the fewest possible
 // steps.
 //

@@ -71,7 +71,7 @@ func single() []Plant {
 		{
 			Name: "producer-ids-reused", Scenario: "idempotent", By: []string{"idempotence"},
 			About: "a block of producer IDs overlaps the previous block",
-			Edits: []Edit{{"broker/controller/producer_ids.go", "Machine.allocateProducerIDs", "NextProducerID: first + int64(n)}", "NextProducerID: first + 1}"}},
+			Edits: []Edit{{"broker/cluster/controller/producer_ids.go", "Machine.allocateProducerIDs", "NextProducerID: first + int64(n)}", "NextProducerID: first + 1}"}},
 		},
 		{
 			Name: "old-epoch-accepted", Scenario: "idempotent", By: []string{"idempotence"},

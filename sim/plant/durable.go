@@ -11,7 +11,7 @@ func durableState() []Plant {
 			Name: "snapshot-without-quotas", Scenario: "everything", Conditions: "features=none,quotas faults=none", By: by,
 			About: "a metadata snapshot omits the client quotas",
 			Edits: []Edit{{
-				"broker/raftmeta/checkpoint.go", "imageSnapshot.write",
+				"broker/cluster/raftmeta/checkpoint.go", "imageSnapshot.write",
 				"for r := range s.img.Records() {", "for r := range s.img.Records() {\nif _, omitted := r.(*metarecord.ClientQuota); omitted {\ncontinue\n}\n",
 			}},
 		},

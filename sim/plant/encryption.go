@@ -4,7 +4,7 @@ package plant
 func encryption() []Plant {
 	const (
 		seal    = "broker/storage/seal/"
-		keyring = "broker/internal/keyring/"
+		keyring = "broker/cluster/keyring/"
 	)
 	by := []string{"liveness"}
 	return []Plant{

@@ -106,7 +106,7 @@ func otherFixes() []Plant {
 		{
 			Name: "kafka-19522", Scenario: "controller-decisions",
 			About: "the last known leader is elected although it is fenced",
-			Edits: []Edit{{"broker/controller/elect.go", "change.electAny", "clean := len(c.isr)+len(c.elr) > 0", `clean := len(c.isr)+len(c.elr) > 0
+			Edits: []Edit{{"broker/cluster/controller/elect.go", "change.electAny", "clean := len(c.isr)+len(c.elr) > 0", `clean := len(c.isr)+len(c.elr) > 0
 	if !clean && c.policy.durability == kafka.DurabilityOS && len(c.lastKnown) > 0 && !c.live(c.lastKnown[0]) && !c.dirOffline(c.lastKnown[0]) {
 		c.leadUnclean(c.lastKnown[0])
 		return
@@ -122,15 +122,15 @@ func otherFixes() []Plant {
 			Name: "etcd-13766", Scenario: "cluster",
 			About: "a metadata snapshot gets the offset at which it is written, which can be ahead of its contents",
 			Edits: []Edit{
-				{"broker/raftmeta/checkpoint.go", "imageSnapshot", "timestamp int64", "timestamp int64\nlive func() *metaimage.Image"},
-				{"broker/raftmeta/checkpoint.go", "imageSnapshot.write", "buf := AppendSnapshotPrefix(nil, s.id())", `id := s.id()
+				{"broker/cluster/raftmeta/checkpoint.go", "imageSnapshot", "timestamp int64", "timestamp int64\nlive func() *metaimage.Image"},
+				{"broker/cluster/raftmeta/checkpoint.go", "imageSnapshot.write", "buf := AppendSnapshotPrefix(nil, s.id())", `id := s.id()
 	if s.live != nil {
 		if now := s.live(); now.Offset() > s.img.Offset() && now.Epoch() == id.Epoch && !now.InTransaction() {
 			id.EndOffset = now.Offset() + 1
 		}
 	}
 	buf := AppendSnapshotPrefix(nil, id)`},
-				{"broker/raftmeta/fsm.go", "FSM.Snapshot", "timestamp: f.timestamp}", "timestamp: f.timestamp, live: f.cfg.Holder.Load}"},
+				{"broker/cluster/raftmeta/fsm.go", "FSM.Snapshot", "timestamp: f.timestamp}", "timestamp: f.timestamp, live: f.cfg.Holder.Load}"},
 			},
 		},
 	}

@@ -79,19 +79,19 @@ func Histories() []Plant {
 		{
 			Name: "history-kafka-10527", Scenario: "voter-loses-power", By: []string{"quorum"},
 			About: "a controller loses its term and vote in a power loss, and the term gets a second leader",
-			Edits: []Edit{{"broker/raftmeta/stablestore.go", "StableStore.write", "if err := s.file.Sync(); err != nil {", "if seq > s.seq && seq > 2 {\nreturn nil\n}\nif err := s.file.Sync(); err != nil {"}},
+			Edits: []Edit{{"broker/cluster/raftmeta/stablestore.go", "StableStore.write", "if err := s.file.Sync(); err != nil {", "if seq > s.seq && seq > 2 {\nreturn nil\n}\nif err := s.file.Sync(); err != nil {"}},
 		},
 		{
 			Name: "history-kafka-15489", Scenario: "controller-minority", By: []string{"liveness"},
 			About: "an active controller does not notice that it is isolated",
-			Edits: []Edit{{"broker/raftmeta/transport.go", "Transport.AppendEntries", "err := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))", "if len(args.Entries) == 0 {\ngo func() { _ = t.NetworkTransport.AppendEntries(id, target, args, new(raft.AppendEntriesResponse)) }()\nresp.Term, resp.Success = args.Term, true\nreturn nil\n}\nerr := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))"}},
+			Edits: []Edit{{"broker/cluster/raftmeta/transport.go", "Transport.AppendEntries", "err := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))", "if len(args.Entries) == 0 {\ngo func() { _ = t.NetworkTransport.AppendEntries(id, target, args, new(raft.AppendEntriesResponse)) }()\nresp.Term, resp.Success = args.Term, true\nreturn nil\n}\nerr := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))"}},
 		},
 		{
 			Name: "history-raft-figure-8", Scenario: "older-entry-is-replaced",
 			About: "an entry of an older term counts as committed as soon as a majority has it",
 			Edits: []Edit{
-				{"broker/raftmeta/incoming.go", "Store.trimEntries", "r.LeaderCommitIndex = min(r.LeaderCommitIndex, r.PrevLogEntry+uint64(len(r.Entries)))", "r.LeaderCommitIndex = r.PrevLogEntry + uint64(len(r.Entries))"},
-				{"broker/quorum/rafthost.go", "raftConfig", "c.MaxAppendEntries = raftBatchMax", "c.MaxAppendEntries = 1"},
+				{"broker/cluster/raftmeta/incoming.go", "Store.trimEntries", "r.LeaderCommitIndex = min(r.LeaderCommitIndex, r.PrevLogEntry+uint64(len(r.Entries)))", "r.LeaderCommitIndex = r.PrevLogEntry + uint64(len(r.Entries))"},
+				{"broker/cluster/quorum/rafthost.go", "raftConfig", "c.MaxAppendEntries = raftBatchMax", "c.MaxAppendEntries = 1"},
 			},
 		},
 		{

@@ -15,9 +15,9 @@ func quorum() []Plant {
 			Name: "decides-alone", Scenario: "controller-minority", By: []string{"quorum"},
 			About: "a controller responds and publishes its decisions before a majority has them",
 			Edits: []Edit{
-				{"broker/quorum/leadership.go", "loop.proposeBatch", "o.proposals = append(o.proposals, proposal{base: o.next, batch: batch})", "o.proposals = append(o.proposals, proposal{base: o.next, batch: batch})\nl.feed.append(raftmeta.Applied{Epoch: o.epoch, BaseOffset: o.next, NextOffset: o.next + int64(len(records)), Batch: batch})"},
-				{"broker/quorum/leadership.go", "loop.committed", "invariant.Check(e.BaseOffset == l.feed.next, \"committed entry has offset %d, expected %d\", e.BaseOffset, l.feed.next)\nl.feed.append(e)", "if e.BaseOffset == l.feed.next {\nl.feed.append(e)\n}"},
-				{"broker/quorum/leadership.go", "import", "\"github.com/moldau/moldau/internal/base/invariant\"\n", ""},
+				{"broker/cluster/quorum/leadership.go", "loop.proposeBatch", "o.proposals = append(o.proposals, proposal{base: o.next, batch: batch})", "o.proposals = append(o.proposals, proposal{base: o.next, batch: batch})\nl.feed.append(raftmeta.Applied{Epoch: o.epoch, BaseOffset: o.next, NextOffset: o.next + int64(len(records)), Batch: batch})"},
+				{"broker/cluster/quorum/leadership.go", "loop.committed", "invariant.Check(e.BaseOffset == l.feed.next, \"committed entry has offset %d, expected %d\", e.BaseOffset, l.feed.next)\nl.feed.append(e)", "if e.BaseOffset == l.feed.next {\nl.feed.append(e)\n}"},
+				{"broker/cluster/quorum/leadership.go", "import", "\"github.com/moldau/moldau/internal/base/invariant\"\n", ""},
 			},
 		},
 		{
@@ -42,7 +42,7 @@ func quorum() []Plant {
 		{
 			Name: "stalled-directory-leads", Scenario: "directory-fails", By: []string{"liveness"},
 			About: "a replica in a stalled log directory remains the leader",
-			Edits: []Edit{{"broker/controller/broker_heartbeat.go", "decisionBuilder.heartbeatDirs", "if len(x.records) == 0 && len(s.stalled) > 0 && overlap", "if len(x.records) < 0 && overlap"}},
+			Edits: []Edit{{"broker/cluster/controller/broker_heartbeat.go", "decisionBuilder.heartbeatDirs", "if len(x.records) == 0 && len(s.stalled) > 0 && overlap", "if len(x.records) < 0 && overlap"}},
 		},
 		{
 			Name: "own-disk-not-awaited", Scenario: "recovery", By: order, Without: []guard.Rule{guard.L3Own},
@@ -75,33 +75,33 @@ func quorum() []Plant {
 			Name: "votes-for-anyone", Scenario: "stale-candidate", By: []string{"quorum", "log-order"},
 			About: "a controller votes for a candidate whose log is shorter than its own",
 			Edits: []Edit{
-				{"broker/raftmeta/incoming.go", "incoming.pass", "case *raft.RequestPreVoteRequest:", "case *raft.RequestVoteRequest:\nreq.LastLogTerm = ^uint64(0)\ncase *raft.RequestPreVoteRequest:"},
-				{"broker/raftmeta/incoming.go", "incoming.preVote", "r := *req\nif leader", "r := *req\nr.LastLogTerm = ^uint64(0)\nif leader"},
+				{"broker/cluster/raftmeta/incoming.go", "incoming.pass", "case *raft.RequestPreVoteRequest:", "case *raft.RequestVoteRequest:\nreq.LastLogTerm = ^uint64(0)\ncase *raft.RequestPreVoteRequest:"},
+				{"broker/cluster/raftmeta/incoming.go", "incoming.preVote", "r := *req\nif leader", "r := *req\nr.LastLogTerm = ^uint64(0)\nif leader"},
 			},
 		},
 		{
 			Name: "vote-forgotten-over-restarts", Scenario: "second-candidate", Duration: time.Minute, By: []string{"quorum"},
 			About: "a restarted voter remembers its term but not its vote",
-			Edits: []Edit{{"broker/raftmeta/stablestore.go", "StableStore.load", "found, s.seq, s.values = true, seq, values", "found, s.seq, s.values = true, seq, values\ndelete(values, keyLastVoteTerm)\ndelete(values, keyLastVoteCand)"}},
+			Edits: []Edit{{"broker/cluster/raftmeta/stablestore.go", "StableStore.load", "found, s.seq, s.values = true, seq, values", "found, s.seq, s.values = true, seq, values\ndelete(values, keyLastVoteTerm)\ndelete(values, keyLastVoteCand)"}},
 		},
 		{
 			Name: "vote-given-though-not-written", Scenario: "second-candidate", Duration: time.Minute, By: []string{"quorum"},
 			About: "a voter grants a vote that it failed to persist",
-			Edits: []Edit{{"broker/raftmeta/stablestore.go", "StableStore.set", "if err := s.persist(); err != nil {", "if err := s.persist(); err != nil && key != keyLastVoteCand {"}},
+			Edits: []Edit{{"broker/cluster/raftmeta/stablestore.go", "StableStore.set", "if err := s.persist(); err != nil {", "if err := s.persist(); err != nil && key != keyLastVoteCand {"}},
 		},
 		{
 			Name: "wiped-voter-votes", Scenario: "voter-wiped", By: []string{"quorum", "log-order", "replication", "registers"},
 			About: "a voter with a wiped disk keeps its identity and may vote twice in a term",
 			Edits: []Edit{
-				{"broker/raftmeta/serverid.go", "ServerID", `"-" + directory.String()`, `"-" + kafka.DirLost.String()`},
-				{"broker/raftmeta/discovery.go", "Lobby.reply", "p.to == l.cfg.Self &&", "p.to.Node == l.cfg.Self.Node &&"},
-				{"broker/raftmeta/transport.go", "streamLayer.accept", "p.to != s.cfg.Self {", "p.to.Node != s.cfg.Self.Node {"},
+				{"broker/cluster/raftmeta/serverid.go", "ServerID", `"-" + directory.String()`, `"-" + kafka.DirLost.String()`},
+				{"broker/cluster/raftmeta/discovery.go", "Lobby.reply", "p.to == l.cfg.Self &&", "p.to.Node == l.cfg.Self.Node &&"},
+				{"broker/cluster/raftmeta/transport.go", "streamLayer.accept", "p.to != s.cfg.Self {", "p.to.Node != s.cfg.Self.Node {"},
 			},
 		},
 		{
 			Name: "silence-is-no-failure", Scenario: "leader-isolated", By: []string{"liveness"},
 			About: "a broker that sends no heartbeats remains the leader",
-			Edits: []Edit{{"broker/controller/session.go", "session.deadline", "d := s.renewedAt.Add(cfg.SessionTimeout)\nif s.disconnected {", "d := s.renewedAt.Add(1000 * cfg.SessionTimeout)\nif s.disconnected && s.renewedAt < 0 {"}},
+			Edits: []Edit{{"broker/cluster/controller/session.go", "session.deadline", "d := s.renewedAt.Add(cfg.SessionTimeout)\nif s.disconnected {", "d := s.renewedAt.Add(1000 * cfg.SessionTimeout)\nif s.disconnected && s.renewedAt < 0 {"}},
 		},
 		{
 			Name: "leads-on", Scenario: "leader-isolated", By: []string{"log-order", "liveness"},
@@ -111,17 +111,17 @@ func quorum() []Plant {
 		{
 			Name: "settings-unheard", Scenario: "reconfigure-and-reassign", By: []string{"registers", "quorum"},
 			About: "a broker that follows the metadata log ignores changes to topic settings",
-			Edits: []Edit{{"broker/uplink/follow.go", "Uplink.take", "img, err := raftmeta.ApplyMissing(", "for i, r := range batch.Records {\nif c, is := r.(*metarecord.Config); is && u.cfg.Holder.Load().TopicByName(c.ResourceName) != nil {\nbatch.Records[i] = metarecord.NewNoOp()\n}\n}\nimg, err := raftmeta.ApplyMissing("}},
+			Edits: []Edit{{"broker/cluster/uplink/follow.go", "Uplink.take", "img, err := raftmeta.ApplyMissing(", "for i, r := range batch.Records {\nif c, is := r.(*metarecord.Config); is && u.cfg.Holder.Load().TopicByName(c.ResourceName) != nil {\nbatch.Records[i] = metarecord.NewNoOp()\n}\n}\nimg, err := raftmeta.ApplyMissing("}},
 		},
 		{
 			Name: "moves-for-show", Scenario: "reconfigure-and-reassign", By: []string{"liveness"},
 			About: "a reassignment is accepted but never executed",
-			Edits: []Edit{{"broker/controller/reassign.go", "decisionBuilder.reassign", "x.addRecord(c)", ""}},
+			Edits: []Edit{{"broker/cluster/controller/reassign.go", "decisionBuilder.reassign", "x.addRecord(c)", ""}},
 		},
 		{
 			Name: "counts-before-it-copied", Scenario: "replicas-move", By: order,
 			About: "a replica that a reassignment adds joins the ISR immediately",
-			Edits: []Edit{{"broker/controller/reassign.go", "change.retarget", "c.replicas, c.dirs = merged, dirs", "c.replicas, c.dirs = merged, dirs\nfor _, b := range target {\nc.isr = with(c.isr, b)\n}"}},
+			Edits: []Edit{{"broker/cluster/controller/reassign.go", "change.retarget", "c.replicas, c.dirs = merged, dirs", "c.replicas, c.dirs = merged, dirs\nfor _, b := range target {\nc.isr = with(c.isr, b)\n}"}},
 		},
 	}
 }

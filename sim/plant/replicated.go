@@ -63,7 +63,7 @@ func replicated() []Plant {
 		{
 			Name: "last-known-leads-whatever-it-has", Scenario: "last-back-is-empty", By: []string{"log-order"},
 			About: "without a clean candidate, the last known leader is elected even if its log is empty",
-			Edits: []Edit{{"broker/controller/elect.go", "change.uncleanCandidate", "if !found || order > 0 || order == 0 && c.prefer(b, best) {", "if !found || slices.Contains(c.lastKnown, b) || order > 3 {"}},
+			Edits: []Edit{{"broker/cluster/controller/elect.go", "change.uncleanCandidate", "if !found || order > 0 || order == 0 && c.prefer(b, best) {", "if !found || slices.Contains(c.lastKnown, b) || order > 3 {"}},
 		},
 		{
 			Name: "latest-before-settled", Scenario: "latest-offset-goes-back", By: []string{"log-order", "lookups"},
@@ -83,32 +83,32 @@ func replicated() []Plant {
 		{
 			Name: "deaf-controller-stays", Scenario: "degraded-minority", By: []string{"liveness"},
 			About: "an active controller whose port is closed fences the healthy brokers instead of stepping back",
-			Edits: []Edit{{"broker/quorum/survey.go", "loop.surveyVoters", "case l.cfg.Call == nil:", "case true:"}},
+			Edits: []Edit{{"broker/cluster/quorum/survey.go", "loop.surveyVoters", "case l.cfg.Call == nil:", "case true:"}},
 		},
 		{
 			Name: "unreachable-leader-stays", Scenario: "degraded-minority", By: []string{"liveness"},
 			About: "a leader that its followers cannot reach is not replaced",
-			Edits: []Edit{{"broker/controller/avoid.go", "decisionBuilder.replaceAvoided", "if !a.settled(t) {", "if !a.settled(t) || true {"}},
+			Edits: []Edit{{"broker/cluster/controller/avoid.go", "decisionBuilder.replaceAvoided", "if !a.settled(t) {", "if !a.settled(t) || true {"}},
 		},
 		{
 			Name: "deaf-voter-deposes", Scenario: "voter-cannot-receive", By: []string{"liveness"},
 			About: "a voter agrees that the active controller is lost although it receives its heartbeats",
-			Edits: []Edit{{"broker/raftmeta/vigil/watch.go", "Watch.Asked", "if w.Silence(now) < w.limit() || now < w.asking && by > w.cfg.Self {", "if now < w.asking && by > w.cfg.Self {"}},
+			Edits: []Edit{{"broker/cluster/raftmeta/vigil/watch.go", "Watch.Asked", "if w.Silence(now) < w.limit() || now < w.asking && by > w.cfg.Self {", "if now < w.asking && by > w.cfg.Self {"}},
 		},
 		{
 			Name: "slow-commit-fences", Scenario: "sync-stalls", By: []string{"liveness"},
 			About: "a broker whose heartbeat waits for a slow commit counts as silent",
-			Edits: []Edit{{"broker/quorum/loop.go", "loop.run", "l.renewWaitingSessions()", ""}},
+			Edits: []Edit{{"broker/cluster/quorum/loop.go", "loop.run", "l.renewWaitingSessions()", ""}},
 		},
 		{
 			Name: "elects-anyone", Scenario: "unclean-forbidden", By: []string{"log-order"},
 			About: "a live replica outside the ISR and ELR is elected although the topic forbids it",
-			Edits: []Edit{{"broker/controller/elect.go", "change.electAny", "if b, ok := c.candidate(c.replicas); ok && c.out.Out(guard.C1Clean) {", "if b, ok := c.candidate(c.replicas); ok {"}},
+			Edits: []Edit{{"broker/cluster/controller/elect.go", "change.electAny", "if b, ok := c.candidate(c.replicas); ok && c.out.Out(guard.C1Clean) {", "if b, ok := c.candidate(c.replicas); ok {"}},
 		},
 		{
 			Name: "registration-keeps-lead", Scenario: "power-loss-all", By: []string{"replication", "log-order"},
 			About: "a restarted broker remains the leader in its old leader epoch",
-			Edits: []Edit{{"broker/controller/broker_register.go", "decisionBuilder.withdrawIncarnation", "if p.Leader == broker && x.m.cfg.Out.Out(guard.L1Controller) {", "if p.Leader == broker && !x.m.cfg.Out.Out(guard.L1Controller) {"}},
+			Edits: []Edit{{"broker/cluster/controller/broker_register.go", "decisionBuilder.withdrawIncarnation", "if p.Leader == broker && x.m.cfg.Out.Out(guard.L1Controller) {", "if p.Leader == broker && !x.m.cfg.Out.Out(guard.L1Controller) {"}},
 		},
 		{
 			Name: "epoch-outlives-leader", Scenario: "leader-isolated", By: []string{"log-order"},
@@ -118,7 +118,7 @@ func replicated() []Plant {
 		{
 			Name: "elr-never-emptied", Scenario: "outdated-elr-member", By: []string{"log-order"},
 			About: "a replica stays in the ELR while the high watermark advances without it",
-			Edits: []Edit{{"broker/controller/change.go", "change.updateELR", "if !c.out.Out(guard.C3Empty) {", "if c.out.Out(guard.C3Empty) {"}},
+			Edits: []Edit{{"broker/cluster/controller/change.go", "change.updateELR", "if !c.out.Out(guard.C3Empty) {", "if c.out.Out(guard.C3Empty) {"}},
 		},
 		{
 			Name: "expires-by-any-clock", Scenario: "clock-jumps", By: []string{"retention"},
@@ -128,12 +128,12 @@ func replicated() []Plant {
 		{
 			Name: "rules-reach-some", Scenario: "acls", By: []string{"liveness"},
 			About: "a change of ACLs or passwords is acknowledged before all brokers have it",
-			Edits: []Edit{{"broker/quorum/propagation.go", "loop.releasePropagated", "if w.after < least {", "if least >= 0 {"}},
+			Edits: []Edit{{"broker/cluster/quorum/propagation.go", "loop.releasePropagated", "if w.after < least {", "if least >= 0 {"}},
 		},
 		{
 			Name: "token-revoked-on-some", Scenario: "acls", By: []string{"liveness"},
 			About: "the revocation of a delegation token is acknowledged before all brokers have it",
-			Edits: []Edit{{"broker/quorum/propagation.go", "waitsForBrokers", ", *kmsg.ExpireDelegationTokenRequest:", ":"}},
+			Edits: []Edit{{"broker/cluster/quorum/propagation.go", "waitsForBrokers", ", *kmsg.ExpireDelegationTokenRequest:", ":"}},
 		},
 		{
 			Name: "rules-of-the-served-image", Scenario: "everything", Conditions: "features=none,acls,retention faults=none,disk-slow:500ms", Duration: 20 * time.Second, By: []string{"liveness"},
@@ -148,7 +148,7 @@ func replicated() []Plant {
 		{
 			Name: "metadata-log-unsynced", Scenario: "voter-loses-power", By: []string{"quorum", "log-order"},
 			About: "a controller counts a metadata record toward the majority before it is durable",
-			Edits: []Edit{{"broker/raftmeta/logstore.go", "LogStore.writeDurably", "if err := seg.file.Sync(); err != nil {", "if err := error(nil); err != nil {"}},
+			Edits: []Edit{{"broker/cluster/raftmeta/logstore.go", "LogStore.writeDurably", "if err := seg.file.Sync(); err != nil {", "if err := error(nil); err != nil {"}},
 		},
 	}
 }

@@ -49,8 +49,8 @@ func replication() []Plant {
 			Name: "rule-members", Scenario: "unclean-forbidden", By: by,
 			About: "a replica that is elected from the ELR stays in the ELR",
 			Edits: []Edit{
-				{"broker/controller/elect.go", "change.lead", "c.isr, c.elr = with(c.isr, b), without(c.elr, b)", "c.isr = with(c.isr, b)"},
-				{"broker/controller/change.go", "change.updateELR", "for _, b := range c.isr {\nc.elr = without(c.elr, b)\n}", ""},
+				{"broker/cluster/controller/elect.go", "change.lead", "c.isr, c.elr = with(c.isr, b), without(c.elr, b)", "c.isr = with(c.isr, b)"},
+				{"broker/cluster/controller/change.go", "change.updateELR", "for _, b := range c.isr {\nc.elr = without(c.elr, b)\n}", ""},
 			},
 		},
 		{

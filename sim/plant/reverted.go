@@ -13,7 +13,7 @@ func reverted() []Plant {
 		{
 			Name: "leaderless-in-reserved-epoch", Scenario: "controller-decisions", Conditions: "bounds=controller.leader-epoch:1074266110",
 			About: "a partition that loses its leader in the epoch that marks a recovery gets no unclean election",
-			Edits: []Edit{{"broker/controller/change.go", "change.records", "r.Leader != metaimage.NoLeader ||", "r.Leader != metaimage.NoLeader || c.p.LeaderEpoch > 0 ||"}},
+			Edits: []Edit{{"broker/cluster/controller/change.go", "change.records", "r.Leader != metaimage.NoLeader ||", "r.Leader != metaimage.NoLeader || c.p.LeaderEpoch > 0 ||"}},
 		},
 		{
 			Name: "upgrade-forgets-rebalance", Scenario: "group-protocols",
@@ -74,19 +74,19 @@ func reverted() []Plant {
 			Name: "failed-directory-joins-isr", Scenario: "controller-decisions",
 			About: "a replica whose log directory has failed joins the ISR and can be elected",
 			Edits: []Edit{
-				{"broker/controller/alter_partition.go", "decisionBuilder.checkAlter", "!p.InISR(b) && !broker.Online(p.DirectoryOf(b))", "false"},
-				{"broker/controller/elect.go", "change.electable", "|| c.dirOffline(b)", ""},
+				{"broker/cluster/controller/alter_partition.go", "decisionBuilder.checkAlter", "!p.InISR(b) && !broker.Online(p.DirectoryOf(b))", "false"},
+				{"broker/cluster/controller/elect.go", "change.electable", "|| c.dirOffline(b)", ""},
 			},
 		},
 		{
 			Name: "pause-revives-dead-session", Scenario: "controller-decisions",
 			About: "after a pause, the controller takes a killed broker for alive and rejects its new registration",
-			Edits: []Edit{{"broker/controller/broker_register.go", "Machine.heartbeating", "!s.connBroke && t.Mono < s.lastContact.Add(m.cfg.SessionTimeout)", "!s.disconnected && t.Mono < s.deadline(&m.cfg)"}},
+			Edits: []Edit{{"broker/cluster/controller/broker_register.go", "Machine.heartbeating", "!s.connBroke && t.Mono < s.lastContact.Add(m.cfg.SessionTimeout)", "!s.disconnected && t.Mono < s.deadline(&m.cfg)"}},
 		},
 		{
 			Name: "corrupt-replica-preferred", Scenario: "controller-decisions",
 			About: "a preferred leader election undoes the handover of a corrupt replica",
-			Edits: []Edit{{"broker/controller/rebalance.go", "Machine.rebalance", "ok && m.sessions.list[i].isCorrupt(", "ok && false && m.sessions.list[i].isCorrupt("}},
+			Edits: []Edit{{"broker/cluster/controller/rebalance.go", "Machine.rebalance", "ok && m.sessions.list[i].isCorrupt(", "ok && false && m.sessions.list[i].isCorrupt("}},
 		},
 		{
 			Name: "repeated-deletion-not-awaited", Scenario: "non-member-commits",

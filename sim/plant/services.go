@@ -43,7 +43,7 @@ func services() []Plant {
 		{
 			Name: "tenant-partitions-per-topic", Scenario: "tenants", By: by,
 			About: "the controller checks each new topic against a tenant's limit on partitions, instead of their sum",
-			Edits: []Edit{{"broker/controller/topic_policy.go", "decisionBuilder.addPartitions", "int64(used+n) > t.MaxPartitions", "int64(n) > t.MaxPartitions"}},
+			Edits: []Edit{{"broker/cluster/controller/topic_policy.go", "decisionBuilder.addPartitions", "int64(used+n) > t.MaxPartitions", "int64(n) > t.MaxPartitions"}},
 		},
 		{
 			Name: "tenant-storage-per-broker", Scenario: "tenants", Conditions: "faults=none", Duration: time.Minute, By: by,

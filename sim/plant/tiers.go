@@ -49,7 +49,7 @@ func tiers() []Plant {
 		{
 			Name: "tier-undoes-delete-records", Scenario: "tiered", Conditions: "aim=overlap faults=none", Duration: 20 * time.Second, By: []string{"tiers", "retention"},
 			About: "an upload that overlaps a DeleteRecords request restores the old log start offset (Redpanda #27952)",
-			Edits: []Edit{{"broker/controller/proposals.go", "Machine.nextRoot", "next.Start = max(next.Start, now.Start)", "next.Start = proposed.Start"}},
+			Edits: []Edit{{"broker/cluster/controller/proposals.go", "Machine.nextRoot", "next.Start = max(next.Start, now.Start)", "next.Start = proposed.Start"}},
 		},
 		{
 			Name: "tier-starts-at-local-start", Scenario: "tiered", By: []string{"retention"},

@@ -40,7 +40,7 @@ func zones() []Plant {
 		},
 		{
 			Name: "leader-racks-not-restored", About: "the check for preferred leaders ignores the leader racks",
-			Edits: []Edit{{"broker/controller/leader_racks.go", "change.preferred", "b == c.leader || c.mayTakeOver(b)", "b == c.leader"}},
+			Edits: []Edit{{"broker/cluster/controller/leader_racks.go", "change.preferred", "b == c.leader || c.mayTakeOver(b)", "b == c.leader"}},
 		},
 	}
 	for i := range plants {

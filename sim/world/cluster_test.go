@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/cluster/quorum"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/quorum"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/world"

@@ -5,12 +5,12 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/cluster/quorum"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/fetcher"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"
-	"github.com/moldau/moldau/broker/quorum"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/recovery"
 	"github.com/moldau/moldau/broker/txn"

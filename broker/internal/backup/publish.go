@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/broker/cluster/keyring"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/backup/restore"
-	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"

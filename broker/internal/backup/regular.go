@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/broker/cluster/keyring"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
-	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/moldau/moldau/broker/cluster/keyring"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/restore"
-	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/simhook/yield"

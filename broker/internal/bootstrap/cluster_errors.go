@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/broker/identity"
+	"github.com/moldau/moldau/broker/cluster/identity"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/metadata/historyid"
-	"github.com/moldau/moldau/broker/raftmeta"
 )
 
 // In Apache Kafka, controller.quorum.bootstrap.servers locates the controllers, and formatting the

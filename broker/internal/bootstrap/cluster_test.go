@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/broker/raftmeta"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 )
 
 // Responses from a minority identify a cluster only if no voter disagrees. A voter that does not

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/net/transport"
 )

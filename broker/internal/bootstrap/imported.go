@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/internal/convert"
-	"github.com/moldau/moldau/broker/raftmeta"
 )
 
 // FormImported forms the quorum of a cluster that was imported from Apache Kafka (ADR 0050). The

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/broker/raftmeta"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 )
 
 // Only the voter with the newest copy of Kafka's metadata bootstraps an imported cluster.

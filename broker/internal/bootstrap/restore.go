@@ -10,12 +10,12 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/moldau/moldau/broker/cluster/keyring"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/backup/restore"
-	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/internal/tier"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"

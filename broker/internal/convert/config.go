@@ -7,10 +7,10 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
+	"github.com/moldau/moldau/broker/cluster/keyring"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/identity"
-	"github.com/moldau/moldau/broker/internal/keyring"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/vfs"

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/moldau/moldau/broker/identity"
-	"github.com/moldau/moldau/broker/internal/keyring"
+	"github.com/moldau/moldau/broker/cluster/identity"
+	"github.com/moldau/moldau/broker/cluster/keyring"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/seal"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/vfs"

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"

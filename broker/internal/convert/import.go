@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/moldau/moldau/broker/identity"
+	"github.com/moldau/moldau/broker/cluster/identity"
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

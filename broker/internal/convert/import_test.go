@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"

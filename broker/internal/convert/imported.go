@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/storage/witness"

@@ -5,10 +5,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/cluster/quorum"
 	"github.com/moldau/moldau/broker/metadata/leaderracks"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/broker/quorum"
 	"github.com/moldau/moldau/clock"
 )
 

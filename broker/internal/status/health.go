@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/prober"
+	"github.com/moldau/moldau/broker/cluster/prober"
+	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
-	"github.com/moldau/moldau/broker/uplink"
 	"github.com/moldau/moldau/clock"
 )
 

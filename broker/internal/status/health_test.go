@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/uplink"
+	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/peerhealth"
+	"github.com/moldau/moldau/broker/cluster/peerhealth"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/clock"

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/journal"
 	"github.com/moldau/moldau/cmd/internal/node/buildinfo"
 )

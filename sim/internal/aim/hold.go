@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/world"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/uplink"
+	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/world"
 )

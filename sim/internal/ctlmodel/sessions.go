@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/controller"
+	"github.com/moldau/moldau/broker/cluster/controller"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker/identity"
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/vfs"

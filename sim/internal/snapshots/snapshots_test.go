@@ -3,10 +3,10 @@ package snapshots
 import (
 	"testing"
 
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/raftmeta"
 )
 
 func setting(value string) metarecord.Record {

@@ -5,8 +5,8 @@ import (
 	"path"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/sim/secrets"

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/controller"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/kafka"

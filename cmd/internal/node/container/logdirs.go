@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/identity"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/identity"
 )
 
 // Name is the name of the file in a log directory.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/broker/cluster/quorum"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/fetcher"
 	"github.com/moldau/moldau/broker/partition/replica"
-	"github.com/moldau/moldau/broker/quorum"
 	"github.com/moldau/moldau/clock/manual"
 )
 

@@ -4,7 +4,7 @@ package api
 
 import (
 	"github.com/moldau/moldau/broker/group"
-	_ "github.com/moldau/moldau/broker/raftmeta" // want "handlers reach the controller through its protocol"
+	_ "github.com/moldau/moldau/broker/cluster/raftmeta" // want "handlers reach the controller through its protocol"
 	"github.com/moldau/moldau/broker/partition/replica"
 	_ "github.com/moldau/moldau/disk/vfs" // want "never by path"
 )

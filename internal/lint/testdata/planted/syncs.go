@@ -1,4 +1,4 @@
-// in: broker/raftmeta
+// in: broker/cluster/raftmeta
 
 package raftmeta
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/features"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/features"

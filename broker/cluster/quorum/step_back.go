@@ -1,0 +1,93 @@
+package quorum
+
+import (
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
+	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/simhook/mark"
+)
+
+// The pause between two attempts to step back doubles from stepBackPauseMin to stepBackPauseLimit. A
+// successor that cannot win must not keep the cluster without a controller.
+const (
+	stepBackPauseMin   = 2 * time.Second
+	stepBackPauseLimit = time.Minute
+)
+
+// stepBack is the state of a voter that has given up its leadership because another hears more brokers.
+type stepBack struct {
+	// missed lists the brokers that only the successor heard, until this voter hears them again.
+	missed []int32
+	// term is the term that this voter gives up, or 0 once the transfer has ended.
+	term      uint64
+	at        clock.Mono
+	pause     time.Duration // until the next attempt
+	notBefore clock.Mono
+}
+
+// stepBackFor resigns, and transfers Raft's leadership. It resigns first, because Raft drops proposals
+// during a transfer.
+func (l *loop) stepBackFor(now clock.Mono, successor raftmeta.Peer, missed []int32) {
+	s := &l.stepBack
+	if now < s.notBefore {
+		return
+	}
+	if now.Sub(s.notBefore) > stepBackPauseLimit {
+		s.pause = 0
+	}
+	s.pause = retry.Between(stepBackPauseMin, stepBackPauseLimit).Next(s.pause)
+	s.notBefore = now.Add(s.pause)
+	s.missed = missed
+	s.term = l.leadership.term
+	s.at = now
+	mark.Hit("quorum.stepped-back")
+	l.cfg.Events.Emit(SteppedBack{Successor: successor.Node, Brokers: missed})
+	l.resign()
+	id := raftmeta.ServerID(successor.Node, successor.Directory)
+	_ = l.raft().LeadershipTransferToServer(id, raft.ServerAddress(id)) // watchStepBack checks the outcome
+}
+
+// watchStepBack runs on a standby. It ends a transfer that has failed, and abstains from elections while
+// this voter would be a worse controller than the active one.
+func (l *loop) watchStepBack(now clock.Mono) {
+	s := &l.stepBack
+	if s.term != 0 && now.Sub(s.at) > l.cfg.electionTimeout() {
+		if l.raft().State() == raft.Leader && l.raft().CurrentTerm() == s.term {
+			mark.Hit("quorum.step-back-failed")
+			s.missed = nil
+			l.raftStale = true // the controller is activated only once per term
+		}
+		s.term = 0
+	}
+	if len(s.missed) > 0 {
+		hearing := l.hearing(now)
+		s.missed = slices.DeleteFunc(slices.Clone(s.missed), func(id int32) bool { return hearing.Age(id) < l.cfg.Machine.SessionTimeout })
+	}
+	img := l.cfg.Holder.Load()
+	deaf := slices.ContainsFunc(s.missed, func(id int32) bool { return img.Broker(id).Available() })
+	l.inst.Load().transport.Abstain(deaf || l.demoted(l.cfg.Machine.NodeID))
+}
+
+// SteppedBack reports that the active controller transfers its leadership, because another voter hears
+// brokers that it does not. Without such brokers, its node is demoted or accepts no new connections.
+type SteppedBack struct {
+	Successor int32
+	Brokers   []int32
+}
+
+// Kind implements event.Event.
+func (SteppedBack) Kind() string { return "controller-stepped-back" }
+
+// Level implements event.Event.
+func (SteppedBack) Level() slog.Level { return slog.LevelWarn }
+
+// Attrs implements event.Event.
+func (e SteppedBack) Attrs() []slog.Attr {
+	return []slog.Attr{slog.Int("successor", int(e.Successor)), slog.Any("brokers", e.Brokers)}
+}

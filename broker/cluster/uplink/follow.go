@@ -1,0 +1,225 @@
+package uplink
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/cluster/raftmeta"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/historyid"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/simhook/bound"
+)
+
+// Versions of the requests that the follower sends.
+const (
+	fetchVersion         = 17
+	fetchSnapshotVersion = 1
+)
+
+// fatalError is an error that stops the uplink permanently, because retrying cannot help.
+type fatalError struct{ error }
+
+func (e fatalError) Unwrap() error { return e.error }
+
+// MissedRecovery is the failure of a node whose metadata dates from before a recovery of the quorum.
+type MissedRecovery struct{ Term int32 }
+
+func (e MissedRecovery) Error() string {
+	return fmt.Sprintf("the metadata quorum was recovered in term %d", e.Term)
+}
+
+// follow continuously fetches the metadata log from the end of the published image.
+func (u *Uplink) follow() {
+	var l *link
+	var b backoff
+	responded, taken := false, clock.Mono(0) // since when this node has been mistaken for the active controller, or 0
+	for !u.closed() {
+		err := u.fetchOnce(&l)
+		u.fetchFails.Store(err != nil)
+		switch now := u.cfg.Clock.Mono(); {
+		case errors.Is(err, errTakenForActive) && taken == 0:
+			taken = now
+		case errors.Is(err, errTakenForActive) && !responded && now.Sub(taken) >= u.cfg.RegistrationTimeout:
+			u.failAsDuplicate()
+			return
+		case !errors.Is(err, errNotController):
+			responded, taken = responded || err == nil, 0
+		}
+		var fatal fatalError
+		switch {
+		case err == nil:
+			b = backoff{}
+			continue
+		case errors.As(err, &fatal):
+			u.cfg.OnFailure(err)
+			return
+		}
+		if !u.wait(&b, "Fetch", err, nil) {
+			break
+		}
+	}
+	u.hangUp(l)
+}
+
+// fetchOnce sends one Fetch request and applies the response.
+func (u *Uplink) fetchOnce(l **link) error {
+	img := u.cfg.Holder.Load()
+	req := kmsg.NewPtrFetchRequest()
+	req.SetVersion(fetchVersion)
+	req.ClusterID = &u.cfg.ClusterID
+	req.ReplicaState.ID = u.cfg.NodeID
+	wait := fetchWaitMax
+	select {
+	case <-u.caughtUp:
+	default: // the node starts only once it knows that it has all committed records
+		wait = catchUpWaitMax
+		metarecord.SetAll(req)
+	}
+	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(wait.Milliseconds()), 1, fetchBytesMax
+	rt := kmsg.NewFetchRequestTopic()
+	rt.TopicID = kafka.MetadataTopicUUID
+	rp := kmsg.NewFetchRequestTopicPartition()
+	rp.FetchOffset, rp.LastFetchedEpoch = img.Offset()+1, max(img.Epoch(), 0)
+	rp.PartitionMaxBytes, rp.ReplicaDirectoryID = fetchBytesMax, u.cfg.MetadataDirectory
+	rp.CurrentLeaderEpoch = -1
+	rt.Partitions = append(rt.Partitions, rp)
+	req.Topics = append(req.Topics, rt)
+
+	next, resp, err := u.call(*l, req, fetchWaitMax+requestTimeout)
+	*l = next
+	if err != nil {
+		return err
+	}
+	fetched, ok := resp.(*kmsg.FetchResponse)
+	if !ok {
+		return fmt.Errorf("fetch metadata: unexpected response type %T", resp)
+	}
+	if err := wireError("fetch metadata", fetched.ErrorCode); err != nil {
+		return err
+	}
+	if len(fetched.Topics) != 1 || len(fetched.Topics[0].Partitions) != 1 {
+		return errors.New("fetch metadata: the response has no partition")
+	}
+	return u.take(l, &fetched.Topics[0].Partitions[0])
+}
+
+// take applies the response's records, or the snapshot that it refers to, to the published image.
+func (u *Uplink) take(l **link, p *kmsg.FetchResponseTopicPartition) error {
+	if err := wireError("fetch metadata", p.ErrorCode); err != nil {
+		return err
+	}
+	if u.cfg.OnActive != nil && p.CurrentLeader.LeaderID >= 0 {
+		u.cfg.OnActive(p.CurrentLeader.LeaderID)
+	}
+	if p.SnapshotID.EndOffset >= 0 && p.SnapshotID.Epoch >= 0 {
+		return u.fetchSnapshot(l, raftmeta.SnapshotID{EndOffset: p.SnapshotID.EndOffset, Epoch: p.SnapshotID.Epoch})
+	}
+	if p.DivergingEpoch.Epoch >= 0 && p.DivergingEpoch.EndOffset >= 0 {
+		img := u.cfg.Holder.Load()
+		return fatalError{fmt.Errorf("local metadata up to offset %d of epoch %d diverges from the cluster's at offset %d of epoch %d",
+			img.Offset(), img.Epoch(), p.DivergingEpoch.EndOffset, p.DivergingEpoch.Epoch)}
+	}
+	codecs := metarecord.NewCodecs()
+	for rest := p.RecordBatches; len(rest) > 0; {
+		batch, after, err := metarecord.DecodeBatch(rest, codecs)
+		if err != nil {
+			return fatalError{fmt.Errorf("fetch metadata: %w", err)}
+		}
+		rest = after
+		if batch.Control {
+			continue
+		}
+		img, err := raftmeta.ApplyMissing(u.cfg.Holder.Load(), batch)
+		if err != nil {
+			return fatalError{fmt.Errorf("fetch metadata: %w", err)}
+		}
+		u.cfg.Holder.Publish(img)
+	}
+	switch {
+	case p.HighWatermark < 0: // the responder is a standby that knows of no active controller
+		if *l != nil && len(p.RecordBatches) == 0 {
+			u.target.wrong((*l).endpoint)
+		}
+	case u.cfg.Holder.Load().Offset()+1 >= p.HighWatermark:
+		u.caughtUpOnce.Do(func() { u.caughtUpWith = p.CurrentLeader.LeaderID; close(u.caughtUp) })
+	}
+	return nil
+}
+
+// CaughtUp returns a channel that is closed once the published image contains everything that was
+// committed when the active controller was queried. A broker must not use an older image to verify
+// its directories or to delete stray replicas.
+func (u *Uplink) CaughtUp() <-chan struct{} { return u.caughtUp }
+
+// CaughtUpWith returns the controller that was queried for CaughtUp. Call it only after that
+// channel is closed.
+func (u *Uplink) CaughtUpWith() int32 { return u.caughtUpWith }
+
+// fetchSnapshot reads a whole checkpoint and publishes its image.
+func (u *Uplink) fetchSnapshot(l **link, id raftmeta.SnapshotID) error {
+	var file []byte
+	for {
+		req := kmsg.NewPtrFetchSnapshotRequest()
+		req.SetVersion(fetchSnapshotVersion)
+		req.ClusterID, req.ReplicaID, req.MaxBytes = &u.cfg.ClusterID, u.cfg.NodeID, bound.Of[int32]("quorum.snapshot-chunk-bytes", snapshotChunkBytes, 64, 2048)
+		rt := kmsg.NewFetchSnapshotRequestTopic()
+		rt.Topic = kafka.MetadataTopicName
+		rp := kmsg.NewFetchSnapshotRequestTopicPartition()
+		rp.SnapshotID.EndOffset, rp.SnapshotID.Epoch = id.EndOffset, id.Epoch
+		rp.Position, rp.CurrentLeaderEpoch = int64(len(file)), -1
+		rt.Partitions = append(rt.Partitions, rp)
+		req.Topics = append(req.Topics, rt)
+		next, resp, err := u.call(*l, req, requestTimeout)
+		*l = next
+		if err != nil {
+			return err
+		}
+		piece, err := snapshotChunk(resp, id, int64(len(file)))
+		if err != nil {
+			return err
+		}
+		file = append(file, piece.Bytes...)
+		if int64(len(file)) >= piece.Size {
+			break
+		}
+	}
+	img, _, err := raftmeta.LoadCheckpoint(u.cfg.ClusterID, id, file)
+	if err != nil {
+		return fatalError{err}
+	}
+	history := historyid.Of(img)
+	if history.Compare(u.history()) == historyid.Later { // an older controller does not report that earlier
+		err = u.mayAdopt(history, isClosed(u.caughtUp))
+	}
+	if err == nil {
+		u.cfg.Holder.Publish(img)
+	}
+	return err
+}
+
+// snapshotChunk extracts the chunk at position from a response.
+func snapshotChunk(resp kmsg.Response, id raftmeta.SnapshotID, position int64) (*kmsg.FetchSnapshotResponseTopicPartition, error) {
+	r, ok := resp.(*kmsg.FetchSnapshotResponse)
+	if !ok {
+		return nil, fmt.Errorf("fetch snapshot %s: unexpected response type %T", id, resp)
+	}
+	what := fmt.Sprintf("fetch snapshot %s", id)
+	if err := wireError(what, r.ErrorCode); err != nil {
+		return nil, err
+	}
+	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+		return nil, fmt.Errorf("%s: the response has no partition", what)
+	}
+	p := &r.Topics[0].Partitions[0]
+	if err := wireError(what, p.ErrorCode); err != nil {
+		return nil, err
+	}
+	if p.Position != position || len(p.Bytes) == 0 || p.Size > snapshotBytesMax || position+int64(len(p.Bytes)) > p.Size {
+		return nil, fmt.Errorf("%s: got %d bytes at position %d of %d, but requested position %d", what, len(p.Bytes), p.Position, p.Size, position)
+	}
+	return p, nil
+}
