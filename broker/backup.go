@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/backup"
-	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/convert"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
+	"github.com/moldau/moldau/broker/remote/backup"
+	"github.com/moldau/moldau/broker/remote/backup/catalog"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 

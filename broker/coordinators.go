@@ -7,10 +7,10 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/group"
-	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/coord"
+	"github.com/moldau/moldau/broker/remote/backup/catalog"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/txn"
 )

@@ -6,10 +6,10 @@ import (
 
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/backup/restore"
 	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/internal/convert"
 	"github.com/moldau/moldau/broker/metadata/historyid"
+	"github.com/moldau/moldau/broker/remote/backup/restore"
 	"github.com/moldau/moldau/broker/storage/seglog"
 )
 

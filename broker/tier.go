@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/tier"
 	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/broker/remote/tier"
 )
 
 // TierTuning is the part of Tuning for tiered storage. A zero field keeps the default.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/broker/remote/tier/format"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/backupapi"

@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/cluster/keyring"
-	"github.com/moldau/moldau/broker/internal/backup/archive"
-	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/broker/remote/backup/archive"
+	"github.com/moldau/moldau/broker/remote/backup/catalog"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )

@@ -4,10 +4,10 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"
+	"github.com/moldau/moldau/broker/remote/tier/format"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/compact"

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/tier/remote"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/broker/remote/tier/remote"
 	"github.com/moldau/moldau/broker/storage/consumerread"
 )
 

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/moldau/moldau/broker/internal/tier/remote"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"
+	"github.com/moldau/moldau/broker/remote/tier/remote"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -28,12 +28,12 @@ var layers = [...]struct {
 	}},
 	{"Node", []string{
 		"broker", "broker/internal/bootstrap", "broker/internal/status", "broker/internal/convert",
-		"broker/internal/backup", "broker/cluster/courier", "broker/cluster/prober", "broker/cluster/quorum/quorumtest",
+		"broker/remote/backup", "broker/cluster/courier", "broker/cluster/prober", "broker/cluster/quorum/quorumtest",
 	}},
 	{"Requests", []string{
 		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/storage/consumerread", "broker/server", "broker/cluster/quorum",
 		"broker/cluster/uplink", "broker/partition/fetcher", "broker/partition/relay", "broker/internal/share/leader", "broker/partition/repair",
-		"broker/internal/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
+		"broker/remote/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
 	}},
 	{"Shards and storage", []string{
 		"broker/partition/shard", "broker/partition/cleaner", "broker/storage/seglog/logdir", "broker/cluster/raftmeta", "broker/cluster/identity",
@@ -41,12 +41,12 @@ var layers = [...]struct {
 	}},
 	{"State machines", []string{
 		"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/policy/quota",
-		"broker/internal/share", "broker/internal/tier/policy", "broker/policy/tenancy",
+		"broker/internal/share", "broker/remote/tier/policy", "broker/policy/tenancy",
 		"broker/policy/telemetry", "broker/metadata/keystate", "broker/cluster/peerhealth", "broker/partition/relay/bundle", "broker/partition/relay/receive",
 	}},
 	{"Broker data", []string{
 		"broker/storage/seglog", "broker/storage/batch", "broker/metadata/metaimage", "broker/metadata/metarecord", "broker/config",
-		"broker/partition/groupconfig", "broker/internal/tier/format", "broker/storage/seal", "broker/storage/responsemem", "broker/policy/sasl",
+		"broker/partition/groupconfig", "broker/remote/tier/format", "broker/storage/seal", "broker/storage/responsemem", "broker/policy/sasl",
 		"broker/event", "broker/storage/buffer", "broker/kafka", "broker/metadata/historyid", "broker/metadata/leaderracks",
 	}},
 	{"I/O and protocols", []string{

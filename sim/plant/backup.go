@@ -2,7 +2,7 @@ package plant
 
 // backups returns the bugs in backups and restores.
 func backups() []Plant {
-	const backup = "broker/internal/backup/"
+	const backup = "broker/remote/backup/"
 	by := []string{"liveness"}
 	return []Plant{
 		{

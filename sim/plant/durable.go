@@ -19,7 +19,7 @@ func durableState() []Plant {
 			Name: "backup-ends-at-previous-cut", Scenario: "backup", By: by,
 			About: "a restore point has only the records of the previous cut, if a log has grown by one offset",
 			Edits: []Edit{{
-				"broker/internal/backup/coordinator.go", "coordinator.copyLogs",
+				"broker/remote/backup/coordinator.go", "coordinator.copyLogs",
 				"have, drafted := b.drafts[id]", "if old := b.logs[id]; old.End > n.Start && old.End+1 == n.End {\nn.End = old.End\nx.notes[id] = n\n}\nhave, drafted := b.drafts[id]",
 			}},
 		},

@@ -75,7 +75,7 @@ func otherFixes() []Plant {
 		{
 			Name: "rocksdb-6997", Scenario: "unclean-allowed",
 			About: "a backup keeps the records of a diverged log, because their offsets exist in the new log too",
-			Edits: []Edit{{"broker/internal/backup/catalog/log.go", "onLog", "e.To <= logEnd && epochs.EpochOf(e.To-1) == e.Epoch", "e.To <= logEnd"}},
+			Edits: []Edit{{"broker/remote/backup/catalog/log.go", "onLog", "e.To <= logEnd && epochs.EpochOf(e.To-1) == e.Epoch", "e.To <= logEnd"}},
 		},
 		{
 			Name: "kafka-20090", Scenario: "queues",

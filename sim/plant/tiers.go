@@ -2,7 +2,7 @@ package plant
 
 import "time"
 
-const tierDir = "broker/internal/tier/"
+const tierDir = "broker/remote/tier/"
 
 // tiers returns the bugs in tiered storage. Most reproduce a bug of another system.
 func tiers() []Plant {

@@ -9,10 +9,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/moldau/moldau/broker/internal/backup/archive"
-	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/broker/remote/backup/archive"
+	"github.com/moldau/moldau/broker/remote/tier/format"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/vfs"

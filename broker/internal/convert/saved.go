@@ -10,8 +10,8 @@ import (
 
 	"github.com/moldau/moldau/broker/cluster/keyring"
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
-	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/broker/remote/backup/archive"
 	"github.com/moldau/moldau/disk/vfs"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/broker/remote/tier/format"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/disk/memfs"

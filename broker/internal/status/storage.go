@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/broker/internal/tier"
-	"github.com/moldau/moldau/broker/internal/tier/remote"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/partition/cleaner"
+	"github.com/moldau/moldau/broker/remote/tier"
+	"github.com/moldau/moldau/broker/remote/tier/remote"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 )

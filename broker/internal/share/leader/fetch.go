@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/share/window"
-	"github.com/moldau/moldau/broker/internal/tier/remote"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"
+	"github.com/moldau/moldau/broker/remote/tier/remote"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/base/life"
