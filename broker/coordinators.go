@@ -6,13 +6,13 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/group"
-	"github.com/moldau/moldau/broker/internal/share/state"
+	"github.com/moldau/moldau/broker/coordinator/group"
+	"github.com/moldau/moldau/broker/coordinator/share/state"
+	"github.com/moldau/moldau/broker/coordinator/txn"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/remote/backup/catalog"
 	"github.com/moldau/moldau/broker/storage/batch"
-	"github.com/moldau/moldau/broker/txn"
 )
 
 // coordinatorKinds returns the kinds of coordinators that a node with these settings runs. A

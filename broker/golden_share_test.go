@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/internal/share/state"
+	"github.com/moldau/moldau/broker/coordinator/share/state"
 	"github.com/moldau/moldau/broker/kafka"
 )
 

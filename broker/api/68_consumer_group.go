@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/group"
+	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"

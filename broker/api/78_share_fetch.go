@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/internal/share/leader"
+	"github.com/moldau/moldau/broker/coordinator/share/leader"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/policy/quota"
 	"github.com/moldau/moldau/broker/server"

@@ -4,9 +4,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/coordinator/share/leader"
+	"github.com/moldau/moldau/broker/coordinator/share/window"
 	"github.com/moldau/moldau/broker/internal/access"
-	"github.com/moldau/moldau/broker/internal/share/leader"
-	"github.com/moldau/moldau/broker/internal/share/window"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/server"

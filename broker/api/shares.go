@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/internal/share/leader"
-	"github.com/moldau/moldau/broker/internal/share/state"
+	"github.com/moldau/moldau/broker/coordinator/share/leader"
+	"github.com/moldau/moldau/broker/coordinator/share/state"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/groupconfig"

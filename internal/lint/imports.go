@@ -18,8 +18,8 @@ var (
 	services            = []string{"service", "serde", "registry", "connect", "console", "sql", "mirror", "balancer", "rest", "streams", "connect/sdk"}
 	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
 	handlers            = []string{"broker/api", "broker/internal/access", "broker/internal/fetchsession"}
-	stateMachines       = []string{"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
-	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage", "broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/policy/quota", "broker/policy/tenancy", "broker/cluster/peerhealth", "broker/policy/telemetry", "broker/remote/tier/format", "broker/remote/tier/policy", "broker/partition/relay/bundle", "broker/partition/relay/receive"}
+	stateMachines       = []string{"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/coordinator/group", "broker/coordinator/txn", "broker/coordinator/share/state", "broker/coordinator/share/window"}
+	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage", "broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/coordinator/group", "broker/coordinator/txn", "broker/coordinator/share/state", "broker/coordinator/share/window", "broker/policy/quota", "broker/policy/tenancy", "broker/cluster/peerhealth", "broker/policy/telemetry", "broker/remote/tier/format", "broker/remote/tier/policy", "broker/partition/relay/bundle", "broker/partition/relay/receive"}
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
 	doubles             = []string{"disk/simfs", "net/simnet", "clock/simclock", "disk/memfs", "disk/faultfs", "clock/manual", "disk/vfs/vfstest", "net/transport/transporttest", "clock/clocktest", "broker/cluster/quorum/quorumtest", "disk/object/simstore", "disk/object/objecttest"}
 )
@@ -43,11 +43,11 @@ var forbiddenImports = [...]importRule{
 		"a pure package must not depend on files or connections"},
 	{purePackages, []string{"internal/base/inbox", "internal/simhook/yield", "internal/base/longlock", "internal/base/life", "internal/base/histogram", "internal/base/rate", "internal/base/fair"},
 		"a pure package has a single caller and needs no queues, locks or concurrent counters"},
-	{[]string{"broker/partition/replica"}, []string{"broker/cluster/controller", "broker/group", "broker/partition/coord"},
+	{[]string{"broker/partition/replica"}, []string{"broker/cluster/controller", "broker/coordinator/group", "broker/partition/coord"},
 		"state machines interact only through the shard and through records, so that each can be tested alone"},
-	{[]string{"broker/cluster/controller"}, []string{"broker/partition/replica", "broker/group", "broker/partition/coord"},
+	{[]string{"broker/cluster/controller"}, []string{"broker/partition/replica", "broker/coordinator/group", "broker/partition/coord"},
 		"state machines interact only through the shard and through records, so that each can be tested alone"},
-	{[]string{"broker/group", "broker/txn", "broker/partition/coord"}, []string{"broker/partition/replica", "broker/cluster/controller"},
+	{[]string{"broker/coordinator/group", "broker/coordinator/txn", "broker/partition/coord"}, []string{"broker/partition/replica", "broker/cluster/controller"},
 		"a coordinator receives replayed records and append results, and must not depend on the log that stores them"},
 	{[]string{"broker/storage/seglog"}, stateMachines,
 		"the log only executes decisions that the state machines above it make"},
@@ -57,7 +57,7 @@ var forbiddenImports = [...]importRule{
 		"handlers reach the controller through its protocol, so that a local and a remote controller behave the same"},
 	{handlers, []string{"disk/vfs"},
 		"handlers read the log through the extents that a shard planned, never by path"},
-	{[]string{"broker/server"}, []string{"broker/partition/shard", "broker/partition/replica", "broker/cluster/controller", "broker/group", "broker/partition/coord", "broker/metadata/metaimage", "broker/storage/seglog"},
+	{[]string{"broker/server"}, []string{"broker/partition/shard", "broker/partition/replica", "broker/cluster/controller", "broker/coordinator/group", "broker/partition/coord", "broker/metadata/metaimage", "broker/storage/seglog"},
 		"the server only transports frames; the handlers interpret them"},
 	{[]string{"broker/partition/shard"}, []string{"net/transport", "broker/server"},
 		"a shard that waits for a socket stalls all of its partitions"},
@@ -92,7 +92,7 @@ var forbiddenUses = [...]struct {
 	why   string
 }{
 	{"broker/api", "broker/partition/replica", []string{"New", "Replica", "Config"}, stateMachineReason},
-	{"broker/api", "broker/group", []string{"New", "Machine", "Config"}, stateMachineReason},
+	{"broker/api", "broker/coordinator/group", []string{"New", "Machine", "Config"}, stateMachineReason},
 	{"broker/api", "broker/partition/coord", []string{"New", "Machine", "Runtime", "Partition"}, stateMachineReason},
 }
 

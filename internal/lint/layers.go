@@ -32,7 +32,7 @@ var layers = [...]struct {
 	}},
 	{"Requests", []string{
 		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/storage/consumerread", "broker/server", "broker/cluster/quorum",
-		"broker/cluster/uplink", "broker/partition/fetcher", "broker/partition/relay", "broker/internal/share/leader", "broker/partition/repair",
+		"broker/cluster/uplink", "broker/partition/fetcher", "broker/partition/relay", "broker/coordinator/share/leader", "broker/partition/repair",
 		"broker/remote/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
 	}},
 	{"Shards and storage", []string{
@@ -40,8 +40,8 @@ var layers = [...]struct {
 		"broker/metadata/metaimage/published", "broker/cluster/keyring", "broker/cluster/reseal", "broker/storage/tail", "broker/storage/witness",
 	}},
 	{"State machines", []string{
-		"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/group", "broker/txn", "broker/policy/quota",
-		"broker/internal/share", "broker/remote/tier/policy", "broker/policy/tenancy",
+		"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/coordinator/group", "broker/coordinator/txn", "broker/policy/quota",
+		"broker/coordinator/share", "broker/remote/tier/policy", "broker/policy/tenancy",
 		"broker/policy/telemetry", "broker/metadata/keystate", "broker/cluster/peerhealth", "broker/partition/relay/bundle", "broker/partition/relay/receive",
 	}},
 	{"Broker data", []string{

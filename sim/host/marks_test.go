@@ -14,7 +14,7 @@ func TestSweepListsUnreachedMarks(t *testing.T) {
 	var out strings.Builder
 	sweep.reportMarks(&out, "../..")
 	text := out.String()
-	if !strings.HasPrefix(text, "rare states: 1 of ") || strings.Contains(text, "cleaner.key-map-full") || !strings.Contains(text, "not reached: txn.timed-out (broker/txn/machine.go:") {
+	if !strings.HasPrefix(text, "rare states: 1 of ") || strings.Contains(text, "cleaner.key-map-full") || !strings.Contains(text, "not reached: txn.timed-out (broker/coordinator/txn/machine.go:") {
 		t.Errorf("unexpected report:\n%s", text)
 	}
 }

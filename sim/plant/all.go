@@ -99,12 +99,12 @@ func single() []Plant {
 		{
 			Name: "dead-member-stays", Scenario: "groups", By: []string{"groups"},
 			About: "a silent group member is removed after a thousand session timeouts",
-			Edits: []Edit{{"broker/group/internal/classic/rebalance.go", "Type.touchFor", "m.After(&mb.session, d)", "m.After(&mb.session, 1000*d)"}},
+			Edits: []Edit{{"broker/coordinator/group/internal/classic/rebalance.go", "Type.touchFor", "m.After(&mb.session, d)", "m.After(&mb.session, 1000*d)"}},
 		},
 		{
 			Name: "committed-epoch", Scenario: "groups", By: []string{"groups", "registers"},
 			About: "the leader epoch of a committed offset is stored one too high",
-			Edits: []Edit{{"broker/group/commit.go", "Machine.committedOf", "c.leaderEpoch = p.LeaderEpoch", "c.leaderEpoch = p.LeaderEpoch + 1"}},
+			Edits: []Edit{{"broker/coordinator/group/commit.go", "Machine.committedOf", "c.leaderEpoch = p.LeaderEpoch", "c.leaderEpoch = p.LeaderEpoch + 1"}},
 		},
 		{
 			Name: "append-time", Scenario: "mixed", By: []string{"log-order"},

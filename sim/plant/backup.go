@@ -33,7 +33,7 @@ func backups() []Plant {
 		{
 			Name: "restore-keeps-transactions-open", Scenario: "backup", By: by,
 			About: "a restored cluster waits for the producers of its open transactions",
-			Edits: []Edit{{"broker/txn/transaction.go", "Machine.precedesRestore", "return producerID >= 0 && producerID < m.cfg.FencedBelow", "return false"}},
+			Edits: []Edit{{"broker/coordinator/txn/transaction.go", "Machine.precedesRestore", "return producerID >= 0 && producerID < m.cfg.FencedBelow", "return false"}},
 		},
 	}
 }

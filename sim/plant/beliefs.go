@@ -39,7 +39,7 @@ func beliefs() []Plant {
 		{
 			Name: "open-id-expires", Scenario: "id-expiry", By: append(by, "liveness", "transactions"),
 			About: "a transactional ID expires although its transaction is open",
-			Edits: []Edit{{"broker/txn/machine.go", "Machine.sweep", "x == nil || x.state == Ongoing || x.state.ending() || x.updateMs", "x == nil || x.state.ending() || x.updateMs"}},
+			Edits: []Edit{{"broker/coordinator/txn/machine.go", "Machine.sweep", "x == nil || x.state == Ongoing || x.state.ending() || x.updateMs", "x == nil || x.state.ending() || x.updateMs"}},
 		},
 		{
 			Name: "open-producer-expires", Scenario: "id-expiry", By: append(by, "liveness", "anomalies", "transactions"),

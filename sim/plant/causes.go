@@ -13,7 +13,7 @@ func causes() []Plant {
 			Name: "share-session-not-renewed", Scenario: "shares", By: by,
 			About: "the heartbeats of a share group's member do not renew its session",
 			Edits: []Edit{{
-				"broker/group/internal/share/heartbeat.go",
+				"broker/coordinator/group/internal/share/heartbeat.go",
 				"Type.heartbeat", "t.After(&m.session, cfg.SessionTimeout)", "if !m.session.Armed() {\nt.After(&m.session, cfg.SessionTimeout)\n}",
 			}},
 		},

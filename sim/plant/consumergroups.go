@@ -4,7 +4,7 @@ import "time"
 
 // consumerGroups returns the bugs in the consumer group protocol and in the migration of groups.
 func consumerGroups() []Plant {
-	const dir = "broker/group/internal/consumer/"
+	const dir = "broker/coordinator/group/internal/consumer/"
 	by := []string{"liveness"} // this checker evaluates leftovers, which include violations of ownership
 	return []Plant{
 		{

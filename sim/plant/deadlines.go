@@ -37,7 +37,7 @@ func deadlines() []Plant {
 		{
 			Name: "share-member-survives-load", Scenario: "shares", By: by,
 			About: "a new coordinator never removes a member of a share group that is already dead",
-			Edits: []Edit{{"broker/group/internal/share/group.go", "group.Loaded", "g.t.After(&g.members[id].session, timeout)", "g.t.After(&g.members[id].session, 1000*timeout)"}},
+			Edits: []Edit{{"broker/coordinator/group/internal/share/group.go", "group.Loaded", "g.t.After(&g.members[id].session, timeout)", "g.t.After(&g.members[id].session, 1000*timeout)"}},
 		},
 	}
 }

@@ -26,22 +26,22 @@ func durableState() []Plant {
 		{
 			Name: "assigned-without-subscription", Scenario: "group-protocols", By: by,
 			About: "a member of a consumer group keeps receiving a topic from which it has unsubscribed",
-			Edits: []Edit{{"broker/group/internal/consumer/classic_members.go", "profile.mergeClassic", "sortedSet(subscription.Topics)", "sortedSet(append(slices.Clone(p.topics), subscription.Topics...))"}},
+			Edits: []Edit{{"broker/coordinator/group/internal/consumer/classic_members.go", "profile.mergeClassic", "sortedSet(subscription.Topics)", "sortedSet(append(slices.Clone(p.topics), subscription.Topics...))"}},
 		},
 		{
 			Name: "pattern-matches-prefix", Scenario: "group-protocols", By: by,
 			About: "a regular expression subscribes to the topics whose names only begin with a match",
-			Edits: []Edit{{"broker/group/internal/consumer/pattern.go", "compile", "`)\\z`", "`)`"}},
+			Edits: []Edit{{"broker/coordinator/group/internal/consumer/pattern.go", "compile", "`)\\z`", "`)`"}},
 		},
 		{
 			Name: "pattern-matches-one-topic", Scenario: "consumer-groups", By: []string{"deadlines"},
 			About: "a regular expression subscribes only to the first topic that it matches",
-			Edits: []Edit{{"broker/group/internal/consumer/pattern.go", "Group.resolveIfDue", "if p.compiled.MatchString(names[0])", "if len(topics) == 0 && p.compiled.MatchString(names[0])"}},
+			Edits: []Edit{{"broker/coordinator/group/internal/consumer/pattern.go", "Group.resolveIfDue", "if p.compiled.MatchString(names[0])", "if len(topics) == 0 && p.compiled.MatchString(names[0])"}},
 		},
 		{
 			Name: "first-partition-unassigned", Scenario: "consumer-groups", By: by,
 			About: "a member of a consumer group never receives the first partition of a topic",
-			Edits: []Edit{{"broker/group/internal/consumer/reconcile.go", "Group.nextProgress", "case kept.contains(p):", "case kept.contains(p), p.Index == 0:"}},
+			Edits: []Edit{{"broker/coordinator/group/internal/consumer/reconcile.go", "Group.nextProgress", "case kept.contains(p):", "case kept.contains(p), p.Index == 0:"}},
 		},
 	}
 }
@@ -85,14 +85,14 @@ func narrowedAllowances() []Plant {
 			Name: "concurrent-after-completion", Scenario: "transactions", By: beliefs,
 			About: "EndTxn gets CONCURRENT_TRANSACTIONS in the first 50 ms of a transaction",
 			Edits: []Edit{{
-				"broker/txn/end.go", "Machine.handleEnd",
+				"broker/coordinator/txn/end.go", "Machine.handleEnd",
 				"code, again := m.checkEnd(x, r)", "if x.state == Ongoing && m.now.Wall-x.startMs < 50 && m.now.Wall >= x.startMs {\nm.reply(req, Refuse(r, kafka.ErrConcurrentTransactions))\nreturn\n}\ncode, again := m.checkEnd(x, r)",
 			}},
 		},
 		{
 			Name: "unstable-for-other-partitions", Scenario: "group-protocols", By: beliefs,
 			About: "a pending offset of one partition makes all offsets of its group unstable",
-			Edits: []Edit{{"broker/group/transactions.go", "group.stable", "o.topic == topic && o.partition == partition", "o.topic != \"\""}},
+			Edits: []Edit{{"broker/coordinator/group/transactions.go", "group.stable", "o.topic == topic && o.partition == partition", "o.topic != \"\""}},
 		},
 		{
 			Name: "verified-batch-rejected", Scenario: "transactions", By: causes,
@@ -102,12 +102,12 @@ func narrowedAllowances() []Plant {
 		{
 			Name: "revocation-without-timeout", Scenario: "consumer-groups", By: []string{"deadlines"},
 			About: "a member of a consumer group that never confirms a revocation is not removed",
-			Edits: []Edit{{"broker/group/internal/consumer/reconcile.go", "Group.reconcile", "core.Millis(mb.rebalanceTimeout)", "1000*core.Millis(mb.rebalanceTimeout)"}},
+			Edits: []Edit{{"broker/coordinator/group/internal/consumer/reconcile.go", "Group.reconcile", "core.Millis(mb.rebalanceTimeout)", "1000*core.Millis(mb.rebalanceTimeout)"}},
 		},
 		{
 			Name: "occupied-group-not-found", Scenario: "group-protocols", By: beliefs,
 			About: "DeleteGroups returns GROUP_ID_NOT_FOUND for a group with members",
-			Edits: []Edit{{"broker/group/delete.go", "deleteJob.step", "code = g.CheckDelete()", "code = kafka.ErrGroupIDNotFound"}},
+			Edits: []Edit{{"broker/coordinator/group/delete.go", "deleteJob.step", "code = g.CheckDelete()", "code = kafka.ErrGroupIDNotFound"}},
 		},
 		{
 			Name: "min-insync-of-two-at-least", Scenario: "cluster", By: causes,

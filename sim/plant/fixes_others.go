@@ -80,15 +80,15 @@ func otherFixes() []Plant {
 		{
 			Name: "kafka-20090", Scenario: "queues",
 			About: "an abort after a timeout in the last epoch counts as a retry, and the producer gets the epoch that is reserved for fencing",
-			Edits: []Edit{{"broker/txn/end.go", "Machine.handleEnd", "x.epoch > m.cfg.EpochLast:", "x.epoch < 0:"}},
+			Edits: []Edit{{"broker/coordinator/txn/end.go", "Machine.handleEnd", "x.epoch > m.cfg.EpochLast:", "x.epoch < 0:"}},
 		},
 		{
 			Name: "kafka-19954", Scenario: "queues",
 			About: "a share partition that was loaded inside a batch treats the rest of that batch as new once its start offset has moved",
 			Edits: []Edit{
-				{"broker/internal/share/window/window.go", "Window", "version uint64", "version uint64\nloaded int64"},
-				{"broker/internal/share/window/window.go", "New", "&Window{start: s.Start}", "&Window{start: s.Start, loaded: s.Start}"},
-				{"broker/internal/share/window/acquire.go", "Window.Acquire", "w.admit(d, f, rules, now)", `if b := f.Batches[0]; d.Exact && b.First < w.loaded && w.loaded < w.start && w.start <= b.Last && len(w.runs) > 0 {
+				{"broker/coordinator/share/window/window.go", "Window", "version uint64", "version uint64\nloaded int64"},
+				{"broker/coordinator/share/window/window.go", "New", "&Window{start: s.Start}", "&Window{start: s.Start, loaded: s.Start}"},
+				{"broker/coordinator/share/window/acquire.go", "Window.Acquire", "w.admit(d, f, rules, now)", `if b := f.Batches[0]; d.Exact && b.First < w.loaded && w.loaded < w.start && w.start <= b.Last && len(w.runs) > 0 {
 		w.loaded = -1
 		w.update(Range{w.start, min(b.Last, w.end()-1)}, func(r *run) { r.status = status{} })
 	}
@@ -99,7 +99,7 @@ func otherFixes() []Plant {
 			Name: "kafka-19546", Scenario: "group-protocols",
 			About: "a group is downgraded without a rebalance, although the static member that returns has another subscription",
 			Edits: []Edit{{
-				"broker/group/internal/consumer/classic_members.go", "Group.join",
+				"broker/coordinator/group/internal/consumer/classic_members.go", "Group.join",
 				"g.downgradeAfterReplacement(u.replaces)", "if resubscribed {\nu.replaces = nil\n}\ng.downgradeAfterReplacement(u.replaces)",
 			}},
 		},

@@ -16,7 +16,7 @@ func transactionFixes() []Plant {
 			Edits: []Edit{
 				{"broker/api/27_write_txn_markers.go", "markerWrites.write", "int16(kafka.ErrUnknownTopicOrPartition)", "int16(kafka.ErrUnsupportedForMessageFormat)"},
 				{"broker/api/27_write_txn_markers.go", "markerWrites.write", "out.ErrorCode = int16(code)", "out.ErrorCode = int16(kafka.ErrUnsupportedForMessageFormat)"},
-				{"broker/txn/markers.go", "confirmed", "code == kafka.ErrNone ||", "code == kafka.ErrNone || code == kafka.ErrUnsupportedForMessageFormat ||"},
+				{"broker/coordinator/txn/markers.go", "confirmed", "code == kafka.ErrNone ||", "code == kafka.ErrNone || code == kafka.ErrUnsupportedForMessageFormat ||"},
 			},
 		},
 		{
@@ -32,7 +32,7 @@ func transactionFixes() []Plant {
 		}
 	}
 `},
-				{"broker/txn/markers.go", "sent", "type sent struct {", `func (m *Machine) DropMarkers(req kmsg.Request) {
+				{"broker/coordinator/txn/markers.go", "sent", "type sent struct {", `func (m *Machine) DropMarkers(req kmsg.Request) {
 	for id, s := range m.sends {
 		if s.producerID == req.(*kmsg.WriteTxnMarkersRequest).Markers[0].ProducerID {
 			delete(m.sends, id)
@@ -79,14 +79,14 @@ type sent struct {`},
 			// new coordinator does not recognize the retry and fences the producer.
 			Name: "kafka-20357", Scenario: "transactions",
 			About: "a producer's previous epoch is not stored, so the next coordinator fences a retried InitProducerId",
-			Edits: []Edit{{"broker/txn/records.go", "recordOf", "} else if x.lastEpoch != none {", "} else if false {"}},
+			Edits: []Edit{{"broker/coordinator/txn/records.go", "recordOf", "} else if x.lastEpoch != none {", "} else if false {"}},
 		},
 		{
 			// InitProducerId aborts an open transaction in the last epoch. The epoch is incremented twice
 			// and becomes negative. The partitions reject the markers, so the transaction stays open.
 			Name: "kafka-19367", Scenario: "transactions",
 			About: "the epoch overflows when InitProducerId aborts a transaction in the last epoch",
-			Edits: []Edit{{"broker/txn/init.go", "Machine.handleInit", "m.fence(x)", `if x.epoch >= m.cfg.EpochLast {
+			Edits: []Edit{{"broker/coordinator/txn/init.go", "Machine.handleInit", "m.fence(x)", `if x.epoch >= m.cfg.EpochLast {
 			x.lastEpoch, x.epoch, x.nextID, x.version = x.epoch, -1<<15, none, fencedVersion
 			m.prepare(x, PrepareAbort)
 			return
@@ -105,7 +105,7 @@ type sent struct {`},
 			// leader, so the producer cannot start another transaction.
 			Name: "kafka-5202", Scenario: "transactions", Conditions: "faults=none deadlines=all", Duration: 20 * time.Second,
 			About: "a transaction waits indefinitely for the marker of a deleted topic",
-			Edits: []Edit{{"broker/txn/markers.go", "Machine.sendMarkers", `mark.Hit("txn.marker-for-deleted-topic")`, "mark.Hit(\"txn.marker-for-deleted-topic\")\nlater = append(later, p)"}},
+			Edits: []Edit{{"broker/coordinator/txn/markers.go", "Machine.sendMarkers", `mark.Hit("txn.marker-for-deleted-topic")`, "mark.Hit(\"txn.marker-for-deleted-topic\")\nlater = append(later, p)"}},
 		},
 		{
 			// An append fails on a full disk. The producer's retry counts as a duplicate and is acknowledged
@@ -122,7 +122,7 @@ type sent struct {`},
 			// fails, so the coordinator reloads at every check and the IDs never expire.
 			Name: "kafka-13099", Scenario: "id-expiry",
 			About: "the tombstones of all expired transactional IDs are written as one batch, regardless of its size",
-			Edits: []Edit{{"broker/txn/machine.go", "Machine.sweep", `for n := 0; n < bound.Of("txn.wakes", wakesPerTickMax, 1, 2) && len(m.sweeping) > 0 && m.hasRoom(); n++ {`, "for len(m.sweeping) > 0 {"}},
+			Edits: []Edit{{"broker/coordinator/txn/machine.go", "Machine.sweep", `for n := 0; n < bound.Of("txn.wakes", wakesPerTickMax, 1, 2) && len(m.sweeping) > 0 && m.hasRoom(); n++ {`, "for len(m.sweeping) > 0 {"}},
 		},
 		{
 			// The wall clock moves back between two transactions. The state change stays pending, so the
@@ -130,18 +130,18 @@ type sent struct {`},
 			Name: "kafka-8803", Scenario: "transactions", Conditions: "faults=none,clock-jump:1s",
 			About: "a transaction with an earlier start time than its predecessor blocks its transactional ID",
 			Edits: []Edit{
-				{"broker/txn/transaction.go", "transaction", "timeoutAt clock.Mono", "timeoutAt clock.Mono\npending bool"},
-				{"broker/txn/partitions.go", "Machine.add", "all := slices.Concat(x.partitions, list)", `if x.pending || x.state != Ongoing && x.startMs > m.now.Wall {
+				{"broker/coordinator/txn/transaction.go", "transaction", "timeoutAt clock.Mono", "timeoutAt clock.Mono\npending bool"},
+				{"broker/coordinator/txn/partitions.go", "Machine.add", "all := slices.Concat(x.partitions, list)", `if x.pending || x.state != Ongoing && x.startMs > m.now.Wall {
 		x.pending = true
 		return kafka.ErrConcurrentTransactions
 	}
 	all := slices.Concat(x.partitions, list)`},
-				{"broker/txn/init.go", "Machine.handleInit", "timeout := r.TransactionTimeoutMillis", `if x != nil && x.pending {
+				{"broker/coordinator/txn/init.go", "Machine.handleInit", "timeout := r.TransactionTimeoutMillis", `if x != nil && x.pending {
 		m.reply(req, Refuse(r, kafka.ErrConcurrentTransactions))
 		return
 	}
 	timeout := r.TransactionTimeoutMillis`},
-				{"broker/txn/end.go", "Machine.handleEnd", "code, again := m.checkEnd(x, r)", `if x != nil && x.pending {
+				{"broker/coordinator/txn/end.go", "Machine.handleEnd", "code, again := m.checkEnd(x, r)", `if x != nil && x.pending {
 		m.reply(req, Refuse(r, kafka.ErrConcurrentTransactions))
 		return
 	}
@@ -153,7 +153,7 @@ type sent struct {`},
 			// INVALID_PRODUCER_ID_MAPPING, the client cannot determine that it must initialize again.
 			Name: "redpanda-84f42dba", Scenario: "id-expiry",
 			About: "EndTxn for an expired transactional ID returns UNKNOWN_SERVER_ERROR",
-			Edits: []Edit{{"broker/txn/end.go", "Machine.handleEnd", "code := kafka.ErrInvalidProducerIDMapping", "code := kafka.ErrUnknownServerError"}},
+			Edits: []Edit{{"broker/coordinator/txn/end.go", "Machine.handleEnd", "code := kafka.ErrInvalidProducerIDMapping", "code := kafka.ErrUnknownServerError"}},
 		},
 		{
 			// A commit marker is repeated after the partition has expired the producer, or reaches a partition
@@ -184,7 +184,7 @@ type sent struct {`},
 			// the coordinator reloads.
 			Name: "kafka-9749", Scenario: "transactions", Conditions: "faults=none,disk-full:1s",
 			About: "the transaction coordinator does not retry a marker after KAFKA_STORAGE_ERROR",
-			Edits: []Edit{{"broker/txn/markers.go", "Machine.Answered", "if !confirmed(codes, p) {", `if codes[p] == kafka.ErrKafkaStorageError {
+			Edits: []Edit{{"broker/coordinator/txn/markers.go", "Machine.Answered", "if !confirmed(codes, p) {", `if codes[p] == kafka.ErrKafkaStorageError {
 			x.marking++
 		} else if !confirmed(codes, p) {`}},
 		},

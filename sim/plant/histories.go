@@ -107,7 +107,7 @@ func Histories() []Plant {
 		{
 			Name: "history-kafka-12890", Scenario: "member-never-syncs", By: []string{"liveness", "groups"},
 			About: "a group waits indefinitely for a member that joined and does not sync",
-			Edits: []Edit{{"broker/group/internal/classic/rebalance.go", "Type.completeJoin", "m.startPhase(g, timerSync, g.rebalanceTimeout())", ""}},
+			Edits: []Edit{{"broker/coordinator/group/internal/classic/rebalance.go", "Type.completeJoin", "m.startPhase(g, timerSync, g.rebalanceTimeout())", ""}},
 		},
 		{
 			Name: "history-kafka-3968", Scenario: "power-loss-after-roll", By: []string{"log-order", "liveness"},

@@ -6,7 +6,7 @@ import "time"
 // regression in sim/corpus.
 func reverted() []Plant {
 	const (
-		consumer = "broker/group/internal/consumer/"
+		consumer = "broker/coordinator/group/internal/consumer/"
 		recovery = logdirPath + "recovery/"
 	)
 	return []Plant{
@@ -28,17 +28,17 @@ func reverted() []Plant {
 		{
 			Name: "lost-promotion-fences", Scenario: "group-protocols", Conditions: "faults=none",
 			About: "a member is fenced after it has missed the promotion of its standby task",
-			Edits: []Edit{{"broker/group/internal/streams/validate.go", "member.checkEpoch", "!slices.ContainsFunc(*owned, m.mustRelease)", "m.assigned.ContainsAll(*owned)"}},
+			Edits: []Edit{{"broker/coordinator/group/internal/streams/validate.go", "member.checkEpoch", "!slices.ContainsFunc(*owned, m.mustRelease)", "m.assigned.ContainsAll(*owned)"}},
 		},
 		{
 			Name: "early-abort-fences", Scenario: "transactions",
 			About: "a producer is fenced if it aborts while the markers of its previous transaction are in flight",
-			Edits: []Edit{{"broker/txn/end.go", "Machine.checkEnd", "x.state.ending() && current && !r.Commit", "false"}},
+			Edits: []Edit{{"broker/coordinator/txn/end.go", "Machine.checkEnd", "x.state.ending() && current && !r.Commit", "false"}},
 		},
 		{
 			Name: "fenced-end-is-retry", Scenario: "transactions", Conditions: "faults=none races=all",
 			About: "the EndTxn request of a fenced producer counts as a retry if its successor uses the old protocol",
-			Edits: []Edit{{"broker/txn/end.go", "Machine.checkEnd", "again && x.version < 2", "false"}},
+			Edits: []Edit{{"broker/coordinator/txn/end.go", "Machine.checkEnd", "again && x.version < 2", "false"}},
 		},
 		{
 			Name: "max-timestamp-before-settled", Scenario: "latest-offset-goes-back",
@@ -91,7 +91,7 @@ func reverted() []Plant {
 		{
 			Name: "repeated-deletion-not-awaited", Scenario: "non-member-commits",
 			About: "an offset deletion is acknowledged while an earlier deletion of that offset is uncommitted",
-			Edits: []Edit{{"broker/group/offset_delete.go", "Machine.handleOffsetDelete", "m.step.ReplyCommitted(req, resp)", "if len(m.step.Out.Records) == 0 {\nm.step.Reply(req, resp)\nreturn\n}\nm.step.ReplyCommitted(req, resp)"}},
+			Edits: []Edit{{"broker/coordinator/group/offset_delete.go", "Machine.handleOffsetDelete", "m.step.ReplyCommitted(req, resp)", "if len(m.step.Out.Records) == 0 {\nm.step.Reply(req, resp)\nreturn\n}\nm.step.ReplyCommitted(req, resp)"}},
 		},
 		{
 			Name: "producer-expires-before-marker", Scenario: "storage-engine",

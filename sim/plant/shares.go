@@ -5,9 +5,9 @@ import "time"
 // shares returns the bugs in share groups.
 func shares() []Plant {
 	const (
-		window = "broker/internal/share/window/"
-		leader = "broker/internal/share/leader/"
-		state  = "broker/internal/share/state/"
+		window = "broker/coordinator/share/window/"
+		leader = "broker/coordinator/share/leader/"
+		state  = "broker/coordinator/share/state/"
 	)
 	by := []string{"shares"}
 	return []Plant{

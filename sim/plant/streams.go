@@ -30,8 +30,8 @@ func processors() []Plant {
 			Name: "zombies-not-fenced", Scenario: "streams", Conditions: "faults=none", Duration: 45 * time.Second, By: by,
 			About: "an expired instance continues, and its group accepts offsets for work that other instances redo",
 			Edits: []Edit{
-				{"broker/group/internal/classic/lifecycle.go", "Group.CheckCommit", "mb, code := g.check(c.MemberID, c.InstanceID)", "if c.Transactional {\nreturn nil, kafka.ErrNone\n}\nmb, code := g.check(c.MemberID, c.InstanceID)"},
-				{"broker/group/internal/classic/heartbeat.go", "Type.heartbeat", "return code", "return kafka.ErrNone"},
+				{"broker/coordinator/group/internal/classic/lifecycle.go", "Group.CheckCommit", "mb, code := g.check(c.MemberID, c.InstanceID)", "if c.Transactional {\nreturn nil, kafka.ErrNone\n}\nmb, code := g.check(c.MemberID, c.InstanceID)"},
+				{"broker/coordinator/group/internal/classic/heartbeat.go", "Type.heartbeat", "return code", "return kafka.ErrNone"},
 			},
 		},
 	}

@@ -4,7 +4,7 @@ import "time"
 
 // streamsGroups returns the bugs in the coordinator of streams groups.
 func streamsGroups() []Plant {
-	const dir = "broker/group/internal/streams/"
+	const dir = "broker/coordinator/group/internal/streams/"
 	plant := func(name, about, file, declaration, old, replacement string) Plant {
 		return Plant{Name: name, Scenario: "streams-groups", By: []string{"tasks"}, About: about, Edits: []Edit{{dir + file, declaration, old, replacement}}}
 	}

@@ -4,7 +4,7 @@ import "time"
 
 // transactions returns the bugs in the transaction coordinator and related components.
 func transactions() []Plant {
-	const txn = "broker/txn/"
+	const txn = "broker/coordinator/txn/"
 	by := []string{"transactions", "anomalies", "liveness", "log-order"}
 	return append([]Plant{
 		{
@@ -77,7 +77,7 @@ func transactions() []Plant {
 
 // around returns the transaction bugs in partitions, groups and reads.
 func around(by []string) []Plant {
-	const group, seglog, logdir, shard = "broker/group/", "broker/storage/seglog/", "broker/storage/seglog/logdir/", "broker/partition/shard/"
+	const group, seglog, logdir, shard = "broker/coordinator/group/", "broker/storage/seglog/", "broker/storage/seglog/logdir/", "broker/partition/shard/"
 	return []Plant{
 		{
 			Name: "no-admission", Scenario: "transactions", By: by,

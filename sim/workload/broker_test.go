@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/group"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/linearizability/history"

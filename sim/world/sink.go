@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/cluster/quorum"
+	"github.com/moldau/moldau/broker/coordinator/txn"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/fetcher"
@@ -13,7 +14,6 @@ import (
 	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/recovery"
-	"github.com/moldau/moldau/broker/txn"
 	"github.com/moldau/moldau/linearizability/history"
 )
 

@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/group"
+	"github.com/moldau/moldau/broker/coordinator/group"
+	"github.com/moldau/moldau/broker/coordinator/txn"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/txn"
 )
 
 // This file authorizes transaction requests. A producer needs Write on its transactional ID for

@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/group"
+	"github.com/moldau/moldau/broker/coordinator/group"
+	"github.com/moldau/moldau/broker/coordinator/txn"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/txn"
 )
 
 // New returns an error response to a request. It sets the code and message in every error field

@@ -17,7 +17,7 @@ const module = "github.com/moldau/moldau"
 
 // eventType is an implementation of event.Event.
 type eventType struct {
-	id    string   // directory and type name, such as "broker/group.GroupStable"
+	id    string   // directory and type name, such as "broker/coordinator/group.GroupStable"
 	names []string // the results of Kind
 	facts []string // "level WARN", "attribute topic"
 }

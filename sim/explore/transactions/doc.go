@@ -2,7 +2,7 @@
 // small world and checks that no transaction is partially committed, lost, visible after an abort,
 // or open indefinitely.
 //
-// A world consists of the production state machine of broker/txn, the producer tables of a few
+// A world consists of the production state machine of broker/coordinator/txn, the producer tables of a few
 // partitions (broker/storage/seglog), and producers that compete for one transactional ID. Requests are
 // retried or delayed, responses are lost, the coordinator moves and loses uncommitted records, and
 // transactions time out. Each kind of event has a budget. The search is breadth-first, so a

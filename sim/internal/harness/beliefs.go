@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/group"
 	"github.com/moldau/moldau/broker/partition/cleaner"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"

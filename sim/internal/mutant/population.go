@@ -14,13 +14,13 @@ import (
 
 // Population lists the directories that are mutated, including their subdirectories.
 var Population = []string{
-	"broker/partition/cleaner", "broker/cluster/controller", "broker/partition/coord", "broker/partition/fetcher", "broker/group",
-	"broker/internal/share", "broker/cluster/quorum", "broker/partition/replica", "broker/storage/seglog", "broker/txn",
+	"broker/partition/cleaner", "broker/cluster/controller", "broker/partition/coord", "broker/partition/fetcher", "broker/coordinator/group",
+	"broker/coordinator/share", "broker/cluster/quorum", "broker/partition/replica", "broker/storage/seglog", "broker/coordinator/txn",
 }
 
 var (
 	// excludedPackages contains a test double, and the metrics of consumer lag.
-	excludedPackages = []string{"broker/cluster/quorum/quorumtest", "broker/group/behind"}
+	excludedPackages = []string{"broker/cluster/quorum/quorumtest", "broker/coordinator/group/behind"}
 	// excludedFiles contains aliases that the broker does not use, and metrics.
 	excludedFiles = []string{"deprecated.go", "stats.go"}
 	// excludedFunctions contains the methods that only describe a value.

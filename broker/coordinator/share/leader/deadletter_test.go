@@ -1,0 +1,92 @@
+package leader
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/coordinator/share/window"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+)
+
+const rejected = "Offset rejected by client."
+
+// letter formats a dead letter with the headers of KIP-1191.
+func letter(copied string, offset, count int, message string) string {
+	return fmt.Sprintf("%s __dlq.errors.topic=jobs __dlq.errors.partition=0 __dlq.errors.offset=%d __dlq.errors.group=g __dlq.errors.delivery.count=%d __dlq.errors.message=%s",
+		copied, offset, count, message)
+}
+
+func (w *world) wantLetters(want ...string) {
+	w.t.Helper()
+	w.pass(0)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !slices.Equal(w.letters, want) {
+		w.t.Errorf("dead letters:\n%s\nwant:\n%s", strings.Join(w.letters, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+// TestDeadLetters checks the dead letters of rejected records and of a record that reaches the
+// delivery limit. A copy omits the headers of an earlier dead letter and must fit into the topic.
+func TestDeadLetters(t *testing.T) {
+	run(t, config.Map{"errors.deadletterqueue.topic.name": "dlq.jobs", "errors.deadletterqueue.copy.record.enable": "true", "share.delivery.count.limit": "2"}, func(w *world) {
+		w.createTopic("dlq.jobs", 2)
+		w.configure(metaimage.ResourceTopic, "dlq.jobs", config.Map{"errors.deadletterqueue.group.enable": "true", "max.message.bytes": "400"})
+		a := w.open("a")
+		w.produce("k=v", "accepted", "__dlq.errors.group=old", strings.Repeat("v", 400), "flaky")
+		w.wantFetch(a, "0-4#1")
+		w.wantAck(a, acks(0, window.Reject, window.Accept, window.Reject, window.Reject, window.Release), kafka.ErrNone)
+		w.wantFetch(a, "4-4#2")
+		w.wantAck(a, acks(4, window.Release), kafka.ErrNone)
+		w.wantLetters(
+			letter(`"k=v" k=v`, 0, 1, rejected),
+			letter(`"__dlq.erro"`, 2, 1, rejected),
+			letter(`""`, 3, 1, rejected+" The record was too large to copy."),
+			letter(`"flaky"`, 4, 2, "Offset delivery count exceeded the threshold."),
+		)
+		w.wantStoredStart(5)
+	})
+}
+
+// TestDeadLetterWaitsForTopic checks that a dead letter is written only to a topic that has the
+// broker's prefix and allows dead letters. Until then it waits, and other records are delivered.
+func TestDeadLetterWaitsForTopic(t *testing.T) {
+	allow := config.Map{"errors.deadletterqueue.group.enable": "true"}
+	for name, c := range map[string]struct {
+		topic      string
+		properties config.Map // nil if the topic does not exist
+	}{"missing": {"dlq.a", nil}, "not allowed": {"dlq.a", config.Map{}}, "wrong prefix": {"orders", allow}} {
+		t.Run(name, func(t *testing.T) {
+			run(t, config.Map{"errors.deadletterqueue.topic.name": c.topic}, func(w *world) {
+				if c.properties != nil {
+					w.createTopic(c.topic, 2)
+					w.configure(metaimage.ResourceTopic, c.topic, c.properties)
+				}
+				a := w.open("a")
+				w.produce("0")
+				w.wantFetch(a, "0-0#1")
+				w.wantAck(a, acks(0, window.Reject), kafka.ErrNone)
+				w.produce("1")
+				w.wantFetch(a, "1-1#1")
+				w.pass(2 * time.Second)
+				w.wantLetters()
+				w.wantStoredStart(0)
+				w.wantEvents("dead-letters-failed [target=" + c.topic)
+
+				w.deleteRecords(1) // a dead letter does not need its record
+				w.createTopic("dlq.b", 2)
+				w.configure(metaimage.ResourceTopic, "dlq.b", allow)
+				w.configure(metaimage.ResourceGroup, "g", config.Map{"errors.deadletterqueue.topic.name": "dlq.b"})
+				w.pass(deadLetterRetryMax)
+				w.wantLetters(letter(`""`, 0, 1, rejected))
+				w.wantStoredStart(1)
+				w.wantEvents("dead-letters-resumed")
+			})
+		})
+	}
+}
