@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
@@ -16,7 +15,8 @@ import (
 	"github.com/moldau/moldau/broker/partition/fetcher"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"
-	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/broker/request/api"
+	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"

@@ -6,12 +6,12 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/cluster/quorum"
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/broker/request/api"
+	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/net/transport"
 )
 

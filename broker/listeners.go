@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/net/transport"
 )
 

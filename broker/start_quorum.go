@@ -6,12 +6,12 @@ import (
 	"hash/fnv"
 	"time"
 
-	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/cluster/controller"
 	"github.com/moldau/moldau/broker/cluster/prober"
 	"github.com/moldau/moldau/broker/cluster/quorum"
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/internal/bootstrap"
+	"github.com/moldau/moldau/broker/request/api"
 )
 
 // directoriesKeepID is how long a broker must be offline before a node with its ID and other log

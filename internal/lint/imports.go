@@ -17,7 +17,7 @@ type importRule struct {
 var (
 	services            = []string{"service", "serde", "registry", "connect", "console", "sql", "mirror", "balancer", "rest", "streams", "connect/sdk"}
 	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
-	handlers            = []string{"broker/api", "broker/internal/access", "broker/internal/fetchsession"}
+	handlers            = []string{"broker/request/api", "broker/request/access", "broker/request/internal/fetchsession"}
 	stateMachines       = []string{"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/coordinator/group", "broker/coordinator/txn", "broker/coordinator/share/state", "broker/coordinator/share/window"}
 	purePackages        = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage", "broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/coordinator/group", "broker/coordinator/txn", "broker/coordinator/share/state", "broker/coordinator/share/window", "broker/policy/quota", "broker/policy/tenancy", "broker/cluster/peerhealth", "broker/policy/telemetry", "broker/remote/tier/format", "broker/remote/tier/policy", "broker/partition/relay/bundle", "broker/partition/relay/receive"}
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
@@ -33,7 +33,7 @@ var forbiddenImports = [...]importRule{
 		"test doubles must not be linked into the binary"},
 	{[]string{"broker"}, []string{"internal/testkit", "internal/lint", "internal/simhook/simcore"},
 		"test helpers must not be linked into the binary"},
-	{stateMachines, []string{"broker/api", "broker/server"},
+	{stateMachines, []string{"broker/request/api", "broker/request/server"},
 		"a state machine must not depend on requests or connections, because it is model-checked and simulated without them"},
 	{stateMachines, []string{"broker/partition/shard"},
 		"the shard drives the state machine; the model checker could not step a state machine that depends on its shard"},
@@ -57,9 +57,9 @@ var forbiddenImports = [...]importRule{
 		"handlers reach the controller through its protocol, so that a local and a remote controller behave the same"},
 	{handlers, []string{"disk/vfs"},
 		"handlers read the log through the extents that a shard planned, never by path"},
-	{[]string{"broker/server"}, []string{"broker/partition/shard", "broker/partition/replica", "broker/cluster/controller", "broker/coordinator/group", "broker/partition/coord", "broker/metadata/metaimage", "broker/storage/seglog"},
+	{[]string{"broker/request/server"}, []string{"broker/partition/shard", "broker/partition/replica", "broker/cluster/controller", "broker/coordinator/group", "broker/partition/coord", "broker/metadata/metaimage", "broker/storage/seglog"},
 		"the server only transports frames; the handlers interpret them"},
-	{[]string{"broker/partition/shard"}, []string{"net/transport", "broker/server"},
+	{[]string{"broker/partition/shard"}, []string{"net/transport", "broker/request/server"},
 		"a shard that waits for a socket stalls all of its partitions"},
 	{[]string{"broker/partition/shard"}, []string{"broker/cluster/controller", "broker/cluster/quorum", "broker/cluster/uplink"},
 		"a shard follows the published metadata image and sends no requests"},
@@ -91,9 +91,9 @@ var forbiddenUses = [...]struct {
 	names []string
 	why   string
 }{
-	{"broker/api", "broker/partition/replica", []string{"New", "Replica", "Config"}, stateMachineReason},
-	{"broker/api", "broker/coordinator/group", []string{"New", "Machine", "Config"}, stateMachineReason},
-	{"broker/api", "broker/partition/coord", []string{"New", "Machine", "Runtime", "Partition"}, stateMachineReason},
+	{"broker/request/api", "broker/partition/replica", []string{"New", "Replica", "Config"}, stateMachineReason},
+	{"broker/request/api", "broker/coordinator/group", []string{"New", "Machine", "Config"}, stateMachineReason},
+	{"broker/request/api", "broker/partition/coord", []string{"New", "Machine", "Runtime", "Partition"}, stateMachineReason},
 }
 
 const stateMachineReason = "handlers send messages to the shard that owns a state machine; calling it from a connection's goroutine would be a data race"

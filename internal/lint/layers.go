@@ -31,9 +31,9 @@ var layers = [...]struct {
 		"broker/remote/backup", "broker/cluster/courier", "broker/cluster/prober", "broker/cluster/quorum/quorumtest",
 	}},
 	{"Requests", []string{
-		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/storage/consumerread", "broker/server", "broker/cluster/quorum",
+		"broker/request/api", "broker/request/access", "broker/request/internal/fetchsession", "broker/storage/consumerread", "broker/request/server", "broker/cluster/quorum",
 		"broker/cluster/uplink", "broker/partition/fetcher", "broker/partition/relay", "broker/coordinator/share/leader", "broker/partition/repair",
-		"broker/remote/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
+		"broker/remote/tier", "broker/request/validation", "broker/request/internal/errorresponse", "broker/observe", "broker/dump",
 	}},
 	{"Shards and storage", []string{
 		"broker/partition/shard", "broker/partition/cleaner", "broker/storage/seglog/logdir", "broker/cluster/raftmeta", "broker/cluster/identity",

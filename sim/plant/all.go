@@ -64,8 +64,8 @@ func single() []Plant {
 			Name: "wall-clock-timeout", Scenario: "clocks", By: []string{"liveness"},
 			About: "a fetch measures its wait with the wall clock, which may jump",
 			Edits: []Edit{
-				{"broker/api/01_fetch.go", "fetchCall.gather", "deadline := start.Add(min(millis(c.req.maxWaitMs), waitMax))", "deadline := c.h.cfg.Clock.Wall() + min(millis(c.req.maxWaitMs), waitMax).Milliseconds()"},
-				{"broker/api/01_fetch.go", "fetchCall.gather", "left := deadline.Sub(now)", "left := millis(int32(min(deadline-c.h.cfg.Clock.Wall(), 1<<30)))"},
+				{"broker/request/api/01_fetch.go", "fetchCall.gather", "deadline := start.Add(min(millis(c.req.maxWaitMs), waitMax))", "deadline := c.h.cfg.Clock.Wall() + min(millis(c.req.maxWaitMs), waitMax).Milliseconds()"},
+				{"broker/request/api/01_fetch.go", "fetchCall.gather", "left := deadline.Sub(now)", "left := millis(int32(min(deadline-c.h.cfg.Clock.Wall(), 1<<30)))"},
 			},
 		},
 		{

@@ -7,7 +7,7 @@ func causes() []Plant {
 		{
 			Name: "store-error-is-out-of-range", Scenario: "tiered", By: by,
 			About: "a failed read of the object store returns OFFSET_OUT_OF_RANGE, on which consumers reset their offsets",
-			Edits: []Edit{{"broker/api/tiered_fetch.go", "fetchCall.prepareRemote", "p.code, ready = kafka.ErrKafkaStorageError, true", "p.code, ready = kafka.ErrOffsetOutOfRange, true"}},
+			Edits: []Edit{{"broker/request/api/tiered_fetch.go", "fetchCall.prepareRemote", "p.code, ready = kafka.ErrKafkaStorageError, true", "p.code, ready = kafka.ErrOffsetOutOfRange, true"}},
 		},
 		{
 			Name: "share-session-not-renewed", Scenario: "shares", By: by,

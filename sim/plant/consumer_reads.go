@@ -35,10 +35,10 @@ func consumerReads() []Plant {
 			Name: "earlier-lost-object-fails-fetch", By: []string{"TestEndOfTheStoreAfterALostObject"},
 			About: "a fetch at the end of a tiered log fails if an object before its offset is lost",
 			Edits: []Edit{
-				{"broker/api/tiered_fetch.go", "fetchCall.prepareRemote", "progress.SkippedTo >= min(root.End, c.upperBound(p))", "false"},
-				{"broker/api/tiered_fetch.go", "fetchCall.prepareRemote", "max(p.offset, progress.SkippedTo)", "c.remoteStart(p, progress)"},
-				{"broker/api/fetch_read.go", "fetchCall.readPartition", "max(p.offset, progress.SkippedTo)", "c.remoteStart(p, progress)"},
-				{"broker/api/tiered_fetch.go", "fetchCall.upperBound", "func (c *fetchCall) upperBound(", `func (c *fetchCall) remoteStart(p *fetchPartition, progress consumerread.Progress) int64 {
+				{"broker/request/api/tiered_fetch.go", "fetchCall.prepareRemote", "progress.SkippedTo >= min(root.End, c.upperBound(p))", "false"},
+				{"broker/request/api/tiered_fetch.go", "fetchCall.prepareRemote", "max(p.offset, progress.SkippedTo)", "c.remoteStart(p, progress)"},
+				{"broker/request/api/fetch_read.go", "fetchCall.readPartition", "max(p.offset, progress.SkippedTo)", "c.remoteStart(p, progress)"},
+				{"broker/request/api/tiered_fetch.go", "fetchCall.upperBound", "func (c *fetchCall) upperBound(", `func (c *fetchCall) remoteStart(p *fetchPartition, progress consumerread.Progress) int64 {
 	if progress.SkippedTo < min(p.result.Remote.End, c.upperBound(p)) {
 		return max(p.offset, progress.SkippedTo)
 	}

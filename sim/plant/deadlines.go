@@ -22,7 +22,7 @@ func deadlines() []Plant {
 		{
 			Name: "tiered-partition-starves", Scenario: "tiered", By: by,
 			About: "a fetch of several partitions returns no records from the object store",
-			Edits: []Edit{{"broker/api/fetch_read.go", "fetchCall.read", "p.isRemote())", "p.isRemote() && len(c.parts) == 1)"}},
+			Edits: []Edit{{"broker/request/api/fetch_read.go", "fetchCall.read", "p.isRemote())", "p.isRemote() && len(c.parts) == 1)"}},
 		},
 		{
 			Name: "moved-replica-stays", Scenario: "cluster", By: by,

@@ -105,7 +105,7 @@ func replicationFixes() []Plant {
 			// does not check its position for truncation.
 			Name: "kafka-9338", Scenario: "cluster",
 			About: "a consumer's incremental fetch does not validate the current leader epoch",
-			Edits: []Edit{{"broker/api/fetch_partitions.go", "fetchCall.partitions", "if r.Version >= 13 {", `if !r.IsFull() {
+			Edits: []Edit{{"broker/request/api/fetch_partitions.go", "fetchCall.partitions", "if r.Version >= 13 {", `if !r.IsFull() {
 				p.epoch = -1
 			}
 			if r.Version >= 13 {`}},

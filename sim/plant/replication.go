@@ -56,7 +56,7 @@ func replication() []Plant {
 		{
 			Name: "old-fetch-from-follower", Scenario: "cluster", By: []string{"beliefs"},
 			About: "a follower serves consumers whose Fetch version predates follower reads",
-			Edits: []Edit{{"broker/api/01_fetch.go", "fetchCall.assign", "LeaderOnly: c.req.Version < 11", "LeaderOnly: false"}},
+			Edits: []Edit{{"broker/request/api/01_fetch.go", "fetchCall.assign", "LeaderOnly: c.req.Version < 11", "LeaderOnly: false"}},
 		},
 	}
 }

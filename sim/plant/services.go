@@ -28,7 +28,7 @@ func services() []Plant {
 		{
 			Name: "cached-miss-rejects", Scenario: "schema-validation", By: by,
 			About: "a lookup from before a schema's registration rejects a valid record",
-			Edits: []Edit{{"broker/internal/validation/inspect.go", "inspection.load", "e.succeeded > first.lookups", "e.succeeded > min(first.lookups, 0)"}},
+			Edits: []Edit{{"broker/request/validation/inspect.go", "inspection.load", "e.succeeded > first.lookups", "e.succeeded > min(first.lookups, 0)"}},
 		},
 		{
 			Name: "commit-before-put", Scenario: "connectors", By: by,
@@ -58,7 +58,7 @@ func services() []Plant {
 		{
 			Name: "readers-may-write", Scenario: "acls", By: by,
 			About: "any principal that may describe a topic may write to it",
-			Edits: []Edit{{"broker/api/00_produce.go", "produceCall.readAll", "c.may.May(acl.Write, acl.Topic, t.nameOr(topic))", "c.may.May(acl.Describe, acl.Topic, t.nameOr(topic))"}},
+			Edits: []Edit{{"broker/request/api/00_produce.go", "produceCall.readAll", "c.may.May(acl.Write, acl.Topic, t.nameOr(topic))", "c.may.May(acl.Describe, acl.Topic, t.nameOr(topic))"}},
 		},
 	}
 }

@@ -59,7 +59,7 @@ func tiers() []Plant {
 		{
 			Name: "tier-max-timestamp-is-local", Scenario: "tiered", By: []string{"lookups"},
 			About: "the search for the largest timestamp ignores the object store (KAFKA-17552)",
-			Edits: []Edit{{"broker/api/tiered_search.go", "Handler.startSearch", "if s.Remote == nil || t.missed", "if s.Remote == nil || s.Max || t.missed"}},
+			Edits: []Edit{{"broker/request/api/tiered_search.go", "Handler.startSearch", "if s.Remote == nil || t.missed", "if s.Remote == nil || s.Max || t.missed"}},
 		},
 	}
 }
@@ -71,7 +71,7 @@ func Directed() []Plant {
 		{
 			Name: "tier-limit-per-partition", By: []string{"TestTierFetchLimit"},
 			About: "each tiered partition of a fetch is loaded regardless of the fetch's byte limit (KAFKA-19795)",
-			Edits: []Edit{{"broker/api/tiered_fetch.go", "fetchCall.prepareRemote", "remote.BlockBytes)); left <= 0 {", "remote.BlockBytes)); left == 1<<31-1 {"}},
+			Edits: []Edit{{"broker/request/api/tiered_fetch.go", "fetchCall.prepareRemote", "remote.BlockBytes)); left <= 0 {", "remote.BlockBytes)); left == 1<<31-1 {"}},
 		},
 		{
 			Name: "tier-scans-later-indexes", By: []string{"TestTierListsAbortedTransactions"},

@@ -132,7 +132,7 @@ func around(by []string) []Plant {
 		{
 			Name: "stale-offsets-are-stable", Scenario: "non-member-commits", By: []string{"groups"}, Duration: time.Minute,
 			About: "a replaced group coordinator returns its stale offsets as stable",
-			Edits: []Edit{{"broker/api/09_offset_fetch.go", "Handler.offsetFetch", "= r.RequireStable &&", "= r.Version < 0 &&"}},
+			Edits: []Edit{{"broker/request/api/09_offset_fetch.go", "Handler.offsetFetch", "= r.RequireStable &&", "= r.Version < 0 &&"}},
 		},
 		{
 			Name: "aborted-offsets-count", Scenario: "transactions", By: append(by, "groups", "registers"),

@@ -8,7 +8,7 @@ func zones() []Plant {
 	plants := []Plant{
 		{
 			Name: "path-property-ignored", About: "a topic continues to use the store after its path has changed to the network",
-			Edits: []Edit{{"broker/api/follower_store.go", "followerConn.refer", "!fp.handle.Settings().StorePath", "fp.handle == nil"}},
+			Edits: []Edit{{"broker/request/api/follower_store.go", "followerConn.refer", "!fp.handle.Settings().StorePath", "fp.handle == nil"}},
 		},
 		{
 			Name: "bundle-for-each-append", About: "a bundle is uploaded without waiting for more records",

@@ -3,17 +3,17 @@ package status
 import (
 	"strings"
 
-	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/coordinator/share/leader"
 	"github.com/moldau/moldau/broker/coordinator/share/state"
 	"github.com/moldau/moldau/broker/coordinator/txn"
-	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/policy/telemetry"
 	"github.com/moldau/moldau/broker/policy/tenancy"
+	"github.com/moldau/moldau/broker/request/access"
+	"github.com/moldau/moldau/broker/request/api"
 	"github.com/moldau/moldau/clock"
 )
 

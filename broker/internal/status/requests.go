@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/partition/relay"
+	"github.com/moldau/moldau/broker/request/api"
 	"github.com/moldau/moldau/clock"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/broker/request/api"
+	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )

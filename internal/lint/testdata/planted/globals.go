@@ -1,4 +1,4 @@
-// in: broker/server
+// in: broker/request/server
 
 package server
 

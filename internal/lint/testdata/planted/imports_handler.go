@@ -1,4 +1,4 @@
-// in: broker/api
+// in: broker/request/api
 
 package api
 

@@ -1,4 +1,4 @@
-// in: broker/server
+// in: broker/request/server
 
 package server
 
@@ -24,7 +24,7 @@ func (s *store) held(p []byte) (err error) {
 	s.mu.Lock()
 	_ = s.clock.Mono()           // want "holds s.mu while it may wait for (clock.Clock).Mono"
 	_, _ = s.file.ReadAt(p, 0)   // want "(io.ReaderAt).ReadAt"
-	s.through(p)                 // want "(*broker/server.store).through: (*broker/server.store).write: (io.WriterAt).WriteAt"
+	s.through(p)                 // want "(*broker/request/server.store).through: (*broker/request/server.store).write: (io.WriterAt).WriteAt"
 	<-s.over                     // want "a channel"
 	s.all.Wait()                 // want "(*sync.WaitGroup).Wait"
 	<-make(chan int)             // want "a channel"
@@ -48,7 +48,7 @@ func (s *store) deferred(p []byte) error {
 	case <-s.over:
 	case s.over <- struct{}{}:
 	}
-	return s.write(p) // want "(*broker/server.store).write: (io.WriterAt).WriteAt"
+	return s.write(p) // want "(*broker/request/server.store).write: (io.WriterAt).WriteAt"
 }
 
 func (s *store) branches(p []byte, well bool) {
@@ -103,7 +103,7 @@ type device interface{ through(p []byte) }
 func (s *store) any(d device, p []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d.through(p) // want "(*broker/server.store).through"
+	d.through(p) // want "(*broker/request/server.store).through"
 }
 
 func (s *store) through(p []byte)     { s.write(p) }

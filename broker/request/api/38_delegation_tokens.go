@@ -1,0 +1,29 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/request/access"
+	"github.com/moldau/moldau/broker/request/server"
+)
+
+// The controller creates, renews and expires delegation tokens (keys 38 to 40, KIP-48, KIP-373).
+// Every node describes them (key 41). The metadata does not contain a token's HMAC: each node
+// computes it from delegation.token.secret.key.
+
+// changesToken reports whether requests with the key change a delegation token. The controller
+// needs the caller's principal for them.
+func changesToken(key int16) bool {
+	return key >= int16(kmsg.CreateDelegationToken) && key <= int16(kmsg.ExpireDelegationToken)
+}
+
+// changeToken handles CreateDelegationToken, RenewDelegationToken and ExpireDelegationToken.
+func (h *Handler) changeToken(req *server.Request, r kmsg.Request) kmsg.Response {
+	may := h.accessFor(req)
+	return access.ChangeToken(h.cfg.Logins, req.Conn, &may, h.cfg.Manager.Image(), r, func() kmsg.Response { return h.forwardFor(req, r) })
+}
+
+func (h *Handler) describeTokens(req *server.Request, r *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
+	may := h.accessFor(req)
+	return access.DescribeTokens(h.cfg.Logins, req.Conn, &may, h.cfg.Manager.Image(), r)
+}
