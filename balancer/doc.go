@@ -7,6 +7,6 @@
 //	policy    decides what to do and when (pure)
 //	store     the shared state in a compacted topic, changed by compare-and-set
 //
-// Package internal/balance computes the plans, and package internal/balance/moves executes them. ADR 0049
+// Package internal/client/balance computes the plans, and package internal/client/balance/moves executes them. ADR 0049
 // gives the reasons for the design.
 package balancer

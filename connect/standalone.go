@@ -15,8 +15,8 @@ import (
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
+	"github.com/moldau/moldau/internal/client/kafkaclient/drill"
 	"github.com/moldau/moldau/internal/httpclient"
-	"github.com/moldau/moldau/internal/kafkaclient/drill"
 	"github.com/moldau/moldau/service"
 )
 

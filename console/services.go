@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/console/api"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
 	"github.com/moldau/moldau/serde"

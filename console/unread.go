@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
 	"github.com/moldau/moldau/internal/protocol/extension"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/base/longlock"
-	"github.com/moldau/moldau/internal/kafkaclient/membership"
-	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
+	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/registry/store"
 	"github.com/moldau/moldau/service"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kafkaclient/membership"
+	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
 )
 
 // The group protocol of Confluent Schema Registry.

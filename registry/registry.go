@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/registry/api"
 	"github.com/moldau/moldau/registry/compat"

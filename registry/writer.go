@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/registry/store"
 )
 

@@ -3,7 +3,7 @@
 //
 //	wire ──► apiv2 ──► consumer, peers
 //	  │        └─────► producer, formats
-//	  └────► apiv3 ──► producer, formats, internal/admin
+//	  └────► apiv3 ──► producer, formats, internal/client/admin
 //
 // These packages are below rest/internal. ADR 0110 explains the design.
 package rest

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kafkaclient/compression"
+	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
 	"github.com/moldau/moldau/rest/internal/apiv2"
 	"github.com/moldau/moldau/rest/internal/apiv3"
 	"github.com/moldau/moldau/rest/internal/consumer"

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/kafkaclient/wake"
+	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 )
 
 // closeTimeout is how long a closing client may take to leave its group. Without a limit, franz-go

@@ -25,7 +25,7 @@
 //     start --with NAME`.
 //  4. Assign the directory a layer in internal/lint and describe it in docs/ARCHITECTURE.md.
 //
-// Use internal/kafkaclient/membership to elect a leader and internal/kafkaclient/statetopic to read state from a compacted
+// Use internal/client/kafkaclient/membership to elect a leader and internal/client/kafkaclient/statetopic to read state from a compacted
 // topic. If the topic's reader fails, cancel the context of Serve with the error as its cause, and
 // return the error. The service is then run again, and reads the topic from its start. Pass
 // Host.Reloading to the reader, so that it waits for a missing topic instead of creating it.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/timeout"
-	"github.com/moldau/moldau/internal/health/sampler"
-	"github.com/moldau/moldau/internal/health/usage"
-	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
+	"github.com/moldau/moldau/internal/client/health/sampler"
+	"github.com/moldau/moldau/internal/client/health/usage"
+	"github.com/moldau/moldau/internal/client/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 

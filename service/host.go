@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 )
 
 // Host provides a running service with its settings, Kafka clients and HTTP server.

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/internal/base/timeout"
-	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 )
 
 // reloadBackoff is the delay before a service runs again. It gives all brokers time to learn of the new topic.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/internal/base/sleep"
-	"github.com/moldau/moldau/internal/kafkaclient/gap"
+	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/sleep"
-	"github.com/moldau/moldau/internal/kafkaclient/gap"
+	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 

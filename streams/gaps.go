@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/moldau/moldau/internal/kafkaclient/gap"
+	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 

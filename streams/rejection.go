@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kafkaclient/violation"
+	"github.com/moldau/moldau/internal/client/kafkaclient/violation"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 

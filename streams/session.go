@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kafkaclient/wake"
+	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 

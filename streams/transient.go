@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kafkaclient/gap"
-	"github.com/moldau/moldau/internal/kafkaclient/wake"
+	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
+	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/kafkaclient/compression"
+	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
 )
 
 // batchesCount is the number of distinct batches that the Replay driver sends in turn.

@@ -47,7 +47,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/user"
 	"github.com/moldau/moldau/cmd/internal/cli/version"
 	"github.com/moldau/moldau/cmd/internal/node/startgc"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 func main() {

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 

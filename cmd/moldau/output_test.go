@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // fullDisk is an output on which every write fails.

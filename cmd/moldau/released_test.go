@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // Scripts for version 0.1.0 still work: all of its commands, flags and Moldau-specific

@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/testkit/ports"
 )
 

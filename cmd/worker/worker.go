@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/serve"
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // Main runs a worker with the process's arguments, and exits the process when the worker stops.

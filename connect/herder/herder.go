@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/base/retry"
-	"github.com/moldau/moldau/internal/kafkaclient/membership"
+	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
 )
 
 // Config configures a Herder.

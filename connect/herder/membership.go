@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/connect/worker"
-	"github.com/moldau/moldau/internal/kafkaclient/membership"
+	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
 )
 
 // The group protocol of Kafka Connect.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect/worker"
-	"github.com/moldau/moldau/internal/kafkaclient/membership"
+	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
 )
 
 // TestRepeatedRevocation covers a worker that rejoins before it has stopped a revoked task, so that the

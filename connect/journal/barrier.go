@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 )
 
 // barrierKey is the key of the records that Barrier writes. It has the form of a source offset key,

@@ -2,7 +2,7 @@
 // offsets and statuses. It passes each record to a function in partition order, and callers can
 // wait until all earlier records have been read.
 //
-// This package does not keep the state; its caller does. Package internal/kafkaclient/statetopic implements the
+// This package does not keep the state; its caller does. Package internal/client/kafkaclient/statetopic implements the
 // reading.
 package journal
 
@@ -18,7 +18,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/longlock"
-	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 )
 
 // ErrFenced reports that a write had no effect because another process has claimed the topic. It

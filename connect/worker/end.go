@@ -14,7 +14,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/kafkaclient/gap"
+	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 )
 
 // AtEnd reports whether all tasks are caught up. A source is caught up if its last poll reached the

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/kafkaclient/violation"
+	"github.com/moldau/moldau/internal/client/kafkaclient/violation"
 )
 
 const (

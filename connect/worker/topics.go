@@ -16,9 +16,9 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/admin/topicadmin"
+	"github.com/moldau/moldau/internal/client/admin/topicadmin"
+	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/internal/kafkaclient/compression"
 )
 
 const defaultGroup = "default"

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 const aclsDisabled = "ACLs are disabled on this cluster, so every operation is allowed. Set authorizer.class.name to enable them."

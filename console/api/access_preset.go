@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/admin/aclpreset"
+	"github.com/moldau/moldau/internal/client/admin/aclpreset"
 )
 
 // grantPreset creates the ACLs of a producer or a consumer, and returns them. A dry run only returns them.

@@ -22,8 +22,8 @@ import (
 	"github.com/moldau/moldau/console/internal/usage"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/service"
 )

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 

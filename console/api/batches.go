@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kafkaclient/batchsize"
+	"github.com/moldau/moldau/internal/client/kafkaclient/batchsize"
 )
 
 // The client's limit on a batch must admit the largest record of any topic. The console therefore limits

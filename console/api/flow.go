@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/admin/dataflow"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/admin/dataflow"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/httpclient/sibling"

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/console/offsets"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/health"
-	"github.com/moldau/moldau/internal/health/gather"
+	"github.com/moldau/moldau/internal/client/health"
+	"github.com/moldau/moldau/internal/client/health/gather"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"

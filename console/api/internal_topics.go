@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 const internalTopicsTimeout = 10 * time.Second

@@ -3,7 +3,7 @@ package api
 import (
 	"slices"
 
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 )
 
 // mirrors returns the mirrors that write to the cluster. The caller needs Read on the topic of their

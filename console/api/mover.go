@@ -13,9 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/balance/moves/executor"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/balance/moves/executor"
 	"github.com/moldau/moldau/service"
 )
 

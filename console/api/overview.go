@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/health"
+	"github.com/moldau/moldau/internal/client/health"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/service"
 )

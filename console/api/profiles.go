@@ -12,8 +12,8 @@ import (
 
 	"github.com/moldau/moldau/console/internal/usage"
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/profiling"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/service"

@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
 	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 

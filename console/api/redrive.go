@@ -13,7 +13,7 @@ import (
 
 	"github.com/moldau/moldau/console/internal/deadletter"
 	"github.com/moldau/moldau/console/records"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // redriveBytesMax is the size at which a redrive produces the records that it has collected.

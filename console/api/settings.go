@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/groupinfo"
-	"github.com/moldau/moldau/internal/admin/hazard"
-	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/base/units"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
+	"github.com/moldau/moldau/internal/client/admin/hazard"
+	"github.com/moldau/moldau/internal/client/admin/topicadmin"
 )
 
 type setting struct {

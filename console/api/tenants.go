@@ -3,7 +3,7 @@ package api
 import (
 	"errors"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // tenants returns the tenants with their limits and usage.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/base/units"
+	"github.com/moldau/moldau/internal/client/admin/topicadmin"
 )
 
 // unnamedTopic stands for a topic whose name the user has not entered yet.

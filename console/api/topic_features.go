@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/internal/protocol/zones"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/kafkaclient/gap"
+	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 )
 
 const (

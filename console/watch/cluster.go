@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/dataflow"
-	"github.com/moldau/moldau/internal/admin/groupinfo"
-	"github.com/moldau/moldau/internal/admin/tierinfo"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/dataflow"
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
+	"github.com/moldau/moldau/internal/client/admin/tierinfo"
 )
 
 // adminTimeout is the timeout of the admin client. The quorum gets a quarter of it to respond.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/admin/dataflow"
-	"github.com/moldau/moldau/internal/admin/groupinfo"
-	"github.com/moldau/moldau/internal/admin/tierinfo"
+	"github.com/moldau/moldau/internal/client/admin/dataflow"
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
+	"github.com/moldau/moldau/internal/client/admin/tierinfo"
 	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 

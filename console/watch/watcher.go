@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
 )
 
 const (

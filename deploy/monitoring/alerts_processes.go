@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/health/scrape"
+	"github.com/moldau/moldau/internal/client/health/scrape"
 )
 
 // serviceJobs returns the label matcher for the targets of all services.

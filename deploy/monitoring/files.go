@@ -1,6 +1,6 @@
 package monitoring
 
-import "github.com/moldau/moldau/internal/health/scrape"
+import "github.com/moldau/moldau/internal/client/health/scrape"
 
 // Files returns the Prometheus and Grafana files, keyed by path.
 func Files() (map[string][]byte, error) {

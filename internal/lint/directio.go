@@ -15,14 +15,14 @@ import (
 //   - the connection of internal/security/kerberos to the operating system, and its test KDC;
 //   - internal/security/masterkey, which reads key files and calls key servers for the injected master key;
 //   - internal/security/identity and internal/httpclient/awsconfig, which share the real clock and files with the clouds' libraries;
-//   - internal/kafkaclient/wake and violation, workarounds for franz-go that use that library's clock.
+//   - internal/client/kafkaclient/wake and violation, workarounds for franz-go that use that library's clock.
 var directIOAllowed = []string{
 	"internal/simhook/simcore", "sim/overlay", "sim/engine", "sim/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "streams",
-	"connect/connectors", "connect/sdk/sdktest", "internal/kafkaclient/wake", "internal/kafkaclient/violation",
+	"connect/connectors", "connect/sdk/sdktest", "internal/client/kafkaclient/wake", "internal/client/kafkaclient/violation",
 	// Like streams, these use the runtime's time and randomness, which the simulator replaces.
 	"sql/internal/engine", "sql/internal/rest", "sql/internal/function", "sql/internal/wasm", "internal/java/regex", "internal/java/timefmt",
 	"sql/internal/ksqltest", "sql/internal/sqltest", // test harnesses
-	"internal/admin", "internal/declare", "internal/clikit", "internal/base/sleep",
+	"internal/client/admin", "internal/client/declare", "internal/client/clikit", "internal/base/sleep",
 	"internal/security/kerberos/system", "internal/security/kerberos/kdctest", "internal/security/masterkey",
 	"internal/security/identity", "internal/httpclient/awsconfig",
 	"internal/testkit",

@@ -23,8 +23,8 @@ var layers = [...]struct {
 		"service", "streams", "serde", "connect/sdk",
 	}},
 	{"Cluster clients", []string{
-		"internal/clikit", "internal/declare", "internal/admin", "internal/balance", "internal/health", "internal/mirroring",
-		"internal/kafkaclient", "secure",
+		"internal/client/clikit", "internal/client/declare", "internal/client/admin", "internal/client/balance", "internal/client/health", "internal/client/mirroring",
+		"internal/client/kafkaclient", "secure",
 	}},
 	{"Node", []string{
 		"broker", "broker/internal/bootstrap", "broker/internal/status", "broker/internal/convert",

@@ -15,7 +15,7 @@ func mirrors() []Plant {
 		{
 			Name: "promotion-keeps-producers", Scenario: "mirror", By: by,
 			About: "a promoted topic keeps the state of the source's producers, whose IDs the target's producers also have",
-			Edits: []Edit{{"internal/mirroring/cutover/failover.go", "Operator.open", "topics, mirrorapi.OpReset)", "topics, mirrorapi.OpEnd)"}},
+			Edits: []Edit{{"internal/client/mirroring/cutover/failover.go", "Operator.open", "topics, mirrorapi.OpReset)", "topics, mirrorapi.OpEnd)"}},
 		},
 		{
 			Name: "failover-keeps-transactions-open", Scenario: "mirror", By: by,
@@ -28,7 +28,7 @@ func mirrors() []Plant {
 		{
 			Name: "reversal-splits-a-transaction", Scenario: "mirror", By: by,
 			About: "a former source is truncated inside a transaction that the failover aborted, and still shows its first records",
-			Edits: []Edit{{"internal/mirroring/cutover/reverse_plan.go", "Operator.precedeAborted", "call.Offset = min(call.Offset, t.FirstOffset)", "_ = t"}},
+			Edits: []Edit{{"internal/client/mirroring/cutover/reverse_plan.go", "Operator.precedeAborted", "call.Offset = min(call.Offset, t.FirstOffset)", "_ = t"}},
 		},
 	}
 }

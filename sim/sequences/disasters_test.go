@@ -12,9 +12,9 @@ import (
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/internal/mirroring/topicrestore"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring/topicrestore"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )

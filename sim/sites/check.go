@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/sim/workload"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/sim/records"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/mirror"
 	"github.com/moldau/moldau/sim/internal/hosted"

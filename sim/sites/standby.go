@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/internal/mirroring/topicrestore"
+	"github.com/moldau/moldau/internal/client/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring/topicrestore"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/wait"

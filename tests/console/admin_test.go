@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/framework/consoleapi"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance/moves/executor"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance/moves/executor"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/consoleapi"

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
+	"github.com/moldau/moldau/internal/client/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/testkit/node"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/kafkaclient/drill"
+	"github.com/moldau/moldau/internal/client/kafkaclient/drill"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"

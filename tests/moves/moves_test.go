@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework"

@@ -17,9 +17,9 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/kafkaclient/replication"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework"

@@ -21,8 +21,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/testkit/hosts"
 	"github.com/moldau/moldau/internal/testkit/node"

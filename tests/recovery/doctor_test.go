@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/console/api"
-	"github.com/moldau/moldau/internal/health"
+	"github.com/moldau/moldau/internal/client/health"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )

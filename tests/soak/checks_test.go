@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/internal/health"
+	"github.com/moldau/moldau/internal/client/health"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 

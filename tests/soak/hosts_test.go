@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/testkit/hosts"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )

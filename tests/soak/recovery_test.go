@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 

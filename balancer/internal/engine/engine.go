@@ -14,11 +14,11 @@ import (
 
 	"github.com/moldau/moldau/balancer/internal/policy"
 	"github.com/moldau/moldau/balancer/internal/store"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/balance/moves/executor"
 	"github.com/moldau/moldau/internal/base/timeout"
-	"github.com/moldau/moldau/internal/kafkaclient/membership"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/balance/moves/executor"
+	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
 	"github.com/moldau/moldau/service"
 )
 

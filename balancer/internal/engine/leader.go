@@ -8,9 +8,9 @@ import (
 
 	"github.com/moldau/moldau/balancer/internal/policy"
 	"github.com/moldau/moldau/balancer/internal/store"
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/balance/moves/executor"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/balance/moves/executor"
 )
 
 // reportedMovesMax is the number of running and failed moves in a progress report.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/moldau/moldau/balancer/internal/policy"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/balance/clusterload"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/balance"
+	"github.com/moldau/moldau/internal/client/balance/clusterload"
 )
 
 // gapSamples limits the time that one gap between samples adds to View.Steady, in sampling

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/client/balance"
+	"github.com/moldau/moldau/internal/client/balance/moves"
 )
 
 const (

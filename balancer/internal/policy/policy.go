@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/client/balance"
 )
 
 // Config holds the settings of the policy.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/client/balance"
 )
 
 // noon is a Monday.

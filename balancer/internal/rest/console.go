@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/balancer/internal/engine"
 	"github.com/moldau/moldau/balancer/internal/policy"
 	"github.com/moldau/moldau/balancer/internal/store"
-	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/client/balance"
 	"github.com/moldau/moldau/service"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/client/balance"
 )
 
 // goalName relates a goal of Cruise Control to a goal of the planner.

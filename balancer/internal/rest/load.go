@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance"
 )
 
 // Cruise Control reports sizes in MB and rates in KB per second, both in powers of two.

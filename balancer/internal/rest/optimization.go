@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/balancer/internal/policy"
-	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/client/balance"
 )
 
 // optimization is the response with a plan.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/balancer/internal/policy"
-	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/client/balance"
 )
 
 // operation describes what one endpoint plans.

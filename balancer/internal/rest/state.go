@@ -10,8 +10,8 @@ import (
 
 	"github.com/moldau/moldau/balancer/internal/engine"
 	"github.com/moldau/moldau/balancer/internal/policy"
-	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/client/balance"
+	"github.com/moldau/moldau/internal/client/balance/moves"
 )
 
 // object is a JSON object.

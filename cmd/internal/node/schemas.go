@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/security/tlshost"

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/health"
+	"github.com/moldau/moldau/internal/client/health"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 

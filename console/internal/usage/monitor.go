@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/base/timeout"
-	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
+	"github.com/moldau/moldau/internal/client/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 )
 
 // Config configures a Copier. All fields are required.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 

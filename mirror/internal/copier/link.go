@@ -12,7 +12,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/retry"
-	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring"
 )
 
 const (

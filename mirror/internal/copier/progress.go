@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 )
 
 // progress is the state of a partition that outlives a change of its leaders.

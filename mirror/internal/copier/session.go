@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring"
 )
 
 // position is what a fetch request states about a partition.

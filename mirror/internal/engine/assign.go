@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/mirror/internal/copier"
 	"github.com/moldau/moldau/mirror/internal/follow"

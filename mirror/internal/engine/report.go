@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 

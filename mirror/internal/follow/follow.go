@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/admin/topicadmin"
+	"github.com/moldau/moldau/internal/client/admin/topicadmin"
+	"github.com/moldau/moldau/internal/client/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/mirror/internal/setting"
 )

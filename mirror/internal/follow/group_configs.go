@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring"
 )
 
 // copyGroupConfigs copies the changed properties of the groups that have offsets in the topics.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
 )
 

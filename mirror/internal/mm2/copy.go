@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
 	"github.com/moldau/moldau/mirror/internal/mm2/txn"

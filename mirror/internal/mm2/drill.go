@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/timeout"
-	"github.com/moldau/moldau/internal/kafkaclient/drill"
+	"github.com/moldau/moldau/internal/client/kafkaclient/drill"
 	"github.com/moldau/moldau/service"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/kafkaclient/membership"
+	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 )
 

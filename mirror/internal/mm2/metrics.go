@@ -3,7 +3,7 @@ package mm2
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 )
 
 // collector exports the metrics of all flows.

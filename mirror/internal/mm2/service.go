@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/internal/kafkaclient/replication"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"

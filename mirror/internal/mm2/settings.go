@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/protocol/ownership"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/moldau/moldau/internal/client/mirroring"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/service"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/rest/internal/consumer"
 	"github.com/moldau/moldau/rest/internal/formats"

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
 	"github.com/moldau/moldau/rest/internal/wire"
 )
 

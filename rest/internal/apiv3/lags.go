@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/rest/internal/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin/topicadmin"
+	"github.com/moldau/moldau/internal/client/admin/topicadmin"
 	"github.com/moldau/moldau/rest/internal/metadata"
 )
 

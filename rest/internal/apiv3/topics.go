@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/admin/topicadmin"
+	"github.com/moldau/moldau/internal/client/admin/topicadmin"
 	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/rest/internal/metadata"
 	"github.com/moldau/moldau/rest/internal/wire"

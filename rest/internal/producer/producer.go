@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/timeout"
-	"github.com/moldau/moldau/internal/kafkaclient/newtopic"
+	"github.com/moldau/moldau/internal/client/kafkaclient/newtopic"
 	"github.com/moldau/moldau/rest/internal/metadata"
 	"github.com/moldau/moldau/rest/internal/wire"
 )

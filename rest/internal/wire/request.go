@@ -11,8 +11,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/service"
 )
 

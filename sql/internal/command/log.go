@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin/topicadmin"
-	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/client/admin/topicadmin"
+	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/service"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/kafkaclient/replication"
+	"github.com/moldau/moldau/internal/client/kafkaclient/replication"
 	"github.com/moldau/moldau/sql/internal/setting"
 )
 

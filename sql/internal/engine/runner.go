@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/internal/base/retry"
-	"github.com/moldau/moldau/internal/kafkaclient/compression"
+	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/exec"

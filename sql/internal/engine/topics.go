@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin/topicadmin"
+	"github.com/moldau/moldau/internal/client/admin/topicadmin"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/plan"

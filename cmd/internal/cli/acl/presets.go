@@ -2,7 +2,7 @@ package acl
 
 import (
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/admin/aclpreset"
+	"github.com/moldau/moldau/internal/client/admin/aclpreset"
 )
 
 // presetRules returns the ACLs of --producer and --consumer.

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/cmd/internal/cli/moving"
-	"github.com/moldau/moldau/internal/clikit"
-	"github.com/moldau/moldau/internal/declare"
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/declare"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 )
 
 // linesMax limits each list of warnings, problems or confirmations on the standard error.

@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/cmd/internal/cli/moving"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
-	"github.com/moldau/moldau/internal/declare"
-	"github.com/moldau/moldau/internal/declare/manifest"
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/declare"
+	"github.com/moldau/moldau/internal/client/declare/manifest"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 )
 
 // secrets reads secrets from the environment and from files.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
-	"github.com/moldau/moldau/internal/declare"
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/declare"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 )
 
 // services holds the flags that select the services of a cluster.

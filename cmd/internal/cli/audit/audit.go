@@ -11,7 +11,7 @@ import (
 
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/cmd/internal/node/auditlog"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // Command returns the audit command.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // diskReserve is the fraction of a disk that a drain leaves free.

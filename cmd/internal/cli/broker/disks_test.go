@@ -3,7 +3,7 @@ package broker
 import (
 	"testing"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 func TestPlanDisks(t *testing.T) {

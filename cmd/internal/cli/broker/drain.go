@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/cmd/internal/cli/moving"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/balance/moves/executor"
 	"github.com/moldau/moldau/internal/base/sleep"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/balance/moves/executor"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // drainRoundsMax limits how often a drain plans again because replicas have arrived during a round.

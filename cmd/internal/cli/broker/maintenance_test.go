@@ -3,7 +3,7 @@ package broker
 import (
 	"testing"
 
-	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/client/balance"
 )
 
 func TestPromotionFollowsLeaderRacks(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/moving"
 	"github.com/moldau/moldau/cmd/internal/cli/start"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 func quorumCommand(a *clikit.App) *cobra.Command {

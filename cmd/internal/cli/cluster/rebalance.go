@@ -14,10 +14,10 @@ import (
 
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/cli/moving"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/balance/clusterload"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance"
+	"github.com/moldau/moldau/internal/client/balance/clusterload"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 const rebalanceHelp = `Plan the moves of replicas and leaders that balance the cluster, and show the load before and after them.

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // listedMax is the number of moves, and of unmet soft goals, that are listed without --all-moves.

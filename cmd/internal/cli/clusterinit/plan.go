@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/codec/textenc"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/clientfile"
 	"github.com/moldau/moldau/cmd/internal/cli/monitoring"
 	"github.com/moldau/moldau/cmd/internal/node/systemd"
-	"github.com/moldau/moldau/internal/clikit"
-	"github.com/moldau/moldau/internal/health/scrape"
+	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/health/scrape"
 	"github.com/moldau/moldau/internal/protocol/zones"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/base/units"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // ChangeFlags are the flags that describe an incremental config change.

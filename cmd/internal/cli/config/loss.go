@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/hazard"
 	"github.com/moldau/moldau/internal/base/units"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/hazard"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // ConfirmLosses asks the user before changes remove records. Without a terminal, or with --yes, it only

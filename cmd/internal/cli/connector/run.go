@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/service"
 )

@@ -19,8 +19,8 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // pollWait is the maximum duration of a poll. After an empty poll, the consumer checks whether it

@@ -13,7 +13,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
 	"github.com/moldau/moldau/console/records"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/serde"
 )
 

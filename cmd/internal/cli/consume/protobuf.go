@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/serde"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/start"
 	"github.com/moldau/moldau/disk/object/storeurl"
 	"github.com/moldau/moldau/disk/osfs"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/security/masterkey"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/cmd/internal/node"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // addresses locates the demo's node, its services and its files.

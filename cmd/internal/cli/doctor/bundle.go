@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/cmd/internal/node/buildinfo"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
-	"github.com/moldau/moldau/internal/health"
-	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/health"
+	"github.com/moldau/moldau/internal/client/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/security/redact"
 )

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
-	"github.com/moldau/moldau/internal/health"
-	"github.com/moldau/moldau/internal/health/gather"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/health"
+	"github.com/moldau/moldau/internal/client/health/gather"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/broker/dump"
 	"github.com/moldau/moldau/disk/osfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/security/masterkey"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/groupinfo"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // Command returns the group command.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // resetFlags select partitions and their new offsets. The flag names match kafka-consumer-groups.sh.

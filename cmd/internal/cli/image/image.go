@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/cmd/internal/cli/start"
 	"github.com/moldau/moldau/cmd/internal/node/container"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/service"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/sleep"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 

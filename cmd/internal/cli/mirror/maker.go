@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/serve"
 	"github.com/moldau/moldau/cmd/internal/node/resident"
 	"github.com/moldau/moldau/cmd/internal/node/services"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/mirror"
 	"github.com/moldau/moldau/service"
 )

@@ -4,7 +4,7 @@ package mirror
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/service"
 )
 

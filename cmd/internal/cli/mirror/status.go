@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/clikit"
-	"github.com/moldau/moldau/internal/mirroring/cutover"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/mirroring/cutover"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/service"
 )
 

@@ -2,7 +2,7 @@ package monitoring
 
 import (
 	"github.com/moldau/moldau/deploy/monitoring"
-	"github.com/moldau/moldau/internal/health/scrape"
+	"github.com/moldau/moldau/internal/client/health/scrape"
 )
 
 const configFile = "prometheus/prometheus.yml"

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/health/scrape"
-	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/health/scrape"
+	"github.com/moldau/moldau/internal/client/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 

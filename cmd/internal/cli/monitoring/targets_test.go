@@ -3,7 +3,7 @@ package monitoring
 import (
 	"testing"
 
-	"github.com/moldau/moldau/internal/health/scrape"
+	"github.com/moldau/moldau/internal/client/health/scrape"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 

@@ -20,14 +20,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance/clusterload"
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/balance/moves/executor"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/base/waits"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance/clusterload"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/balance/moves/executor"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // Flags holds the limits that the user has chosen.

@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // The metadata lists a stopped broker until the client has tried to connect to it.

@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/codec/textenc"
 )
 

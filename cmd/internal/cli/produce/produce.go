@@ -14,9 +14,9 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
-	"github.com/moldau/moldau/internal/clikit"
-	"github.com/moldau/moldau/internal/kafkaclient/batchsize"
-	"github.com/moldau/moldau/internal/kafkaclient/compression"
+	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/kafkaclient/batchsize"
+	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
 )
 
 // producer holds the flags of the produce command, and converts lines to records.

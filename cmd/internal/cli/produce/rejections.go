@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // rejections records why brokers rejected the batches of each partition. The client library

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/base/units"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // timestampCheck warns once if the topic does not keep a copied record, or its timestamp.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/clitest"
 	"github.com/moldau/moldau/cmd/internal/cli/consume"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // rejectAll returns a response that rejects every batch of a request.

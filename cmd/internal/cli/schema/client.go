@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/serde"

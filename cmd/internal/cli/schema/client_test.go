@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // Schema files are accepted in the encodings that editors use. A file is rejected if its encoding

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/base/retry"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/serde"

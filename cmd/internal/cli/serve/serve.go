@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/auditlog"
 	"github.com/moldau/moldau/cmd/internal/node/container"
 	"github.com/moldau/moldau/cmd/internal/node/services"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/service"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/cmd/internal/cli/clitest"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // A typical properties file either starts the intended node, with a warning if the node is exposed

@@ -8,8 +8,8 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/cmd/internal/node"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // RecoverCommand returns the command that recovers the metadata quorum. It takes the flags of the

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/cmd/internal/cli/backup"
 	"github.com/moldau/moldau/disk/object/storeurl"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // restoreFlags holds the flags that restore a backup.

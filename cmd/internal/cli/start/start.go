@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node"
 	"github.com/moldau/moldau/cmd/internal/node/container"
 	"github.com/moldau/moldau/cmd/internal/node/formatted"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/service"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/base/units"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // unit converts between a flag's value and the integer in a property.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/dataflow"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/dataflow"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 )
 

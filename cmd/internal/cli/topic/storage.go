@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 func storageCommand(a *clikit.App) *cobra.Command {

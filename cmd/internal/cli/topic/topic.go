@@ -9,8 +9,8 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/config"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // Command returns the topic command.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/clientfile"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/aclpreset"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/aclpreset"
+	"github.com/moldau/moldau/internal/client/clikit"
 )
 
 // creation holds the flags of the create command.

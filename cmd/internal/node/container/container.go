@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // MountedFile is the path at which the Apache Kafka image expects a properties file.

@@ -15,8 +15,8 @@ import (
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/cmd/internal/node/buildinfo"
-	"github.com/moldau/moldau/internal/health"
-	"github.com/moldau/moldau/internal/health/sampler"
+	"github.com/moldau/moldau/internal/client/health"
+	"github.com/moldau/moldau/internal/client/health/sampler"
 	"github.com/moldau/moldau/internal/profiling"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/health"
+	"github.com/moldau/moldau/internal/client/health"
 	"github.com/moldau/moldau/internal/security/identity"
 )
 

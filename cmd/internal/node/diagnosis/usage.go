@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/moldau/moldau/internal/health/usage"
+	"github.com/moldau/moldau/internal/client/health/usage"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/providers"
 	"github.com/moldau/moldau/internal/security/secprops"

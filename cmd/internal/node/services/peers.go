@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/health"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/health"
 	"github.com/moldau/moldau/service"
 )
 

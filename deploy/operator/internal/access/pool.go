@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 
 	"github.com/moldau/moldau/deploy/operator/internal/render"
 )

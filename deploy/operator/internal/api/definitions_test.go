@@ -17,7 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 )
 
 var rewrite = flag.Bool("rewrite", false, "regenerate install/crds.yaml")
@@ -27,7 +27,7 @@ type object = map[string]any
 // TestDefinitions checks that the custom resource definitions match the Go types.
 func TestDefinitions(t *testing.T) {
 	const file = "../../install/crds.yaml"
-	c := readComments(t, "*.go", "../../../../internal/declare/resource/*.go")
+	c := readComments(t, "*.go", "../../../../internal/client/declare/resource/*.go")
 	ready := `.status.conditions[?(@.type=="Ready")]`
 	common := []object{column("Ready", ready+".status"), column("Reason", ready+".reason"), {"name": "Age", "type": "date", "jsonPath": ".metadata.creationTimestamp"}}
 	managed := append([]object{column("Cluster", ".status.cluster")}, common...)

@@ -3,7 +3,7 @@ package api
 import (
 	networkingv1 "k8s.io/api/networking/v1"
 
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 )
 
 // The values of Listener.Type.

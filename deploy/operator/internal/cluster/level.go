@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/moldau/moldau/deploy/operator/internal/decide"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // syncLevel reports the level of a cluster whose nodes match the spec. A finalization cannot be undone,

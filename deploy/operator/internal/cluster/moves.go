@@ -10,10 +10,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/balance/clusterload"
-	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/balance/moves/executor"
+	"github.com/moldau/moldau/internal/client/balance"
+	"github.com/moldau/moldau/internal/client/balance/clusterload"
+	"github.com/moldau/moldau/internal/client/balance/moves"
+	"github.com/moldau/moldau/internal/client/balance/moves/executor"
 
 	"github.com/moldau/moldau/deploy/operator/internal/decide"
 )

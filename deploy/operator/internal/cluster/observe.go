@@ -13,9 +13,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/safestop"
-	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/safestop"
+	"github.com/moldau/moldau/internal/client/balance/moves"
 
 	"github.com/moldau/moldau/deploy/operator/internal/decide"
 	"github.com/moldau/moldau/deploy/operator/internal/render"

@@ -23,7 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/moldau/moldau/deploy/monitoring"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 
 	"github.com/moldau/moldau/deploy/operator/internal/access"
 	"github.com/moldau/moldau/deploy/operator/internal/api"

@@ -10,8 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/moldau/moldau/internal/declare"
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 
 	"github.com/moldau/moldau/deploy/operator/internal/render"
 )

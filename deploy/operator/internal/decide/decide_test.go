@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/admin/safestop"
+	"github.com/moldau/moldau/internal/client/admin/safestop"
 )
 
 const both = Broker | Controller

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/moldau/moldau/internal/admin/safestop"
+	"github.com/moldau/moldau/internal/client/admin/safestop"
 )
 
 // modelNodes is the number of node IDs in the model.

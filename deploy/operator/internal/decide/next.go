@@ -3,7 +3,7 @@ package decide
 import (
 	"slices"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // Next returns the next step for a cluster whose pods and volume claims have been provisioned.

@@ -3,7 +3,7 @@ package decide
 import (
 	"testing"
 
-	"github.com/moldau/moldau/internal/admin/safestop"
+	"github.com/moldau/moldau/internal/client/admin/safestop"
 )
 
 // reconcile executes the steps of one reconciliation, and checks that each is safe.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/internal/admin/safestop"
+	"github.com/moldau/moldau/internal/client/admin/safestop"
 )
 
 // roll restarts the outdated pods, one at a time.

@@ -3,7 +3,7 @@ package decide
 import (
 	"slices"
 
-	"github.com/moldau/moldau/internal/admin/safestop"
+	"github.com/moldau/moldau/internal/client/admin/safestop"
 )
 
 // Roles is a set of the roles in process.roles.

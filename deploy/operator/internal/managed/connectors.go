@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 	"github.com/moldau/moldau/internal/protocol/ownership"
 
 	"github.com/moldau/moldau/deploy/operator/internal/api"

@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 
 	"github.com/moldau/moldau/deploy/operator/internal/access"
 	"github.com/moldau/moldau/deploy/operator/internal/api"

@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/moldau/moldau/internal/declare"
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 
 	"github.com/moldau/moldau/deploy/operator/internal/render"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/moldau/moldau/deploy/operator/internal/access"
 	"github.com/moldau/moldau/deploy/operator/internal/api"
 	"github.com/moldau/moldau/deploy/operator/internal/render"
-	"github.com/moldau/moldau/internal/declare"
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 
 	"github.com/moldau/moldau/deploy/operator/internal/api"
 )

@@ -9,7 +9,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/client/declare/resource"
 
 	"github.com/moldau/moldau/deploy/operator/internal/api"
 )

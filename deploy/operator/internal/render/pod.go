@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 
 	"github.com/moldau/moldau/deploy/operator/internal/api"
 	"github.com/moldau/moldau/deploy/operator/internal/decide"

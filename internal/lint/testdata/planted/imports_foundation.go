@@ -1,4 +1,4 @@
-// in: internal/admin
+// in: internal/client/admin
 
 package admin
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
 
 // BandwidthMin is the lowest bandwidth limit, in bytes per second. At this rate a batch of 1 MiB

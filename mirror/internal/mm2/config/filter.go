@@ -3,8 +3,8 @@ package config
 import (
 	"strings"
 
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
 
 // Patterns is a list of Java regular expressions that match whole names. The zero value matches

@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 )
 
 // HeartbeatsTopic is the topic that receives a cluster's own heartbeats.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
 
 // reader looks up properties, collects errors, and records which properties have been read. Its

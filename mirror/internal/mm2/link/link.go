@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/kafkaclient/wake"
+	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 	"github.com/moldau/moldau/secure"

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/broker"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"

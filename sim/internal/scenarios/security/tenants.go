@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/draws"

@@ -24,10 +24,10 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/adminclient"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/sleep"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/adminclient"
 	"github.com/moldau/moldau/internal/security/mskiam"
 )
 

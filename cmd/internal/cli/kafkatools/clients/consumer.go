@@ -19,7 +19,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/client/admin/adminclient"
 )
 
 // Subscription describes what a Consumer reads. One of Topic, Pattern and Partitions is set.

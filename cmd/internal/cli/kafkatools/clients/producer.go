@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/admin/adminclient"
 	"github.com/moldau/moldau/internal/base/sleep"
-	"github.com/moldau/moldau/internal/kafkaclient/compression"
+	"github.com/moldau/moldau/internal/client/admin/adminclient"
+	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
 )
 
 // Producer is a client that produces to one topic.

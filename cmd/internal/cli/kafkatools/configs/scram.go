@@ -17,7 +17,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/client/admin/adminclient"
 )
 
 // The range of iterations that brokers accept. The minimum is also the default.

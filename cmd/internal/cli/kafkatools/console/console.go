@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/serde/schema"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/clients"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/httpclient/registryclient"

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"github.com/moldau/moldau/broker/storage/batch"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // prefixLen is the size of the base offset and the length with which a batch starts.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // indexBytesMax limits the size of an index or a producer snapshot.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/client/admin/adminclient"
 )
 
 // describeConsumerGroups prints a table for each group. It prints nothing if one group fails.

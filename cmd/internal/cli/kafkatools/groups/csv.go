@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/client/admin/adminclient"
 )
 
 // csvField quotes a field as Jackson does: if it is long, or has a character up to the comma in ASCII.

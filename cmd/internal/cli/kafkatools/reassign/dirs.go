@@ -13,7 +13,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/client/admin/adminclient"
 )
 
 // moveBackoff is the delay before a move is requested again for a replica that does not exist yet.

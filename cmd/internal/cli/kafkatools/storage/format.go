@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/cmd/internal/node/formatted"
 	"github.com/moldau/moldau/disk/osfs"
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 func formatParser() options.Parser {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
-	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/adminclient"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/providers"
 	"github.com/moldau/moldau/internal/security/secprops"

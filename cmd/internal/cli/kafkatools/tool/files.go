@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/secprops"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/client/admin/adminclient"
 	"github.com/moldau/moldau/internal/java/regex"
 )
 
