@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/balancer/internal/engine"
 	"github.com/moldau/moldau/balancer/internal/rest"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Service returns the definition of the service.

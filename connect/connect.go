@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/connect/distributed"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // pluginPath is the worker property that lists the directories of plugins.

@@ -20,8 +20,8 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/service"
 )
 
 // fakeCluster starts an in-process Kafka cluster with one broker.

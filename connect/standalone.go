@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/client/kafkaclient/drill"
 	"github.com/moldau/moldau/internal/httpclient"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // ErrIdle ends a standalone run whose connectors have processed all data and have then been idle

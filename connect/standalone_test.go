@@ -21,7 +21,7 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // runStandalone runs connectors in one process and returns the error that ended the run.

@@ -19,8 +19,8 @@ import (
 	"github.com/moldau/moldau/console/signin"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/console/web"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde"
-	"github.com/moldau/moldau/service"
 )
 
 const (

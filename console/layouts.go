@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/console/internal/layout"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // loadLayouts reads the descriptor files and the formats of topics.

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/console/api"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // A mistyped mask matches nothing, and so shows the data that it should hide. This file rejects the

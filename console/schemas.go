@@ -8,9 +8,9 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/console/api"
 	"github.com/moldau/moldau/console/records"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/service"
 )
 
 const (

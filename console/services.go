@@ -13,8 +13,8 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde"
-	"github.com/moldau/moldau/service"
 )
 
 // urlSettings are the settings that name services to which the console forwards its callers' credentials.

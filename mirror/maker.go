@@ -2,8 +2,8 @@ package mirror
 
 import (
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror/internal/mm2"
-	"github.com/moldau/moldau/service"
 )
 
 // LoadMaker interprets the properties of a MirrorMaker 2 configuration file. It returns the service

@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror/internal/engine"
 	"github.com/moldau/moldau/mirror/internal/setting"
-	"github.com/moldau/moldau/service"
 )
 
 // Service returns the definition of the service. Its HTTP server has only health checks and metrics,

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/registry/store"
-	"github.com/moldau/moldau/service"
 )
 
 // retryBackoff is the delay before a failed request is retried.

@@ -16,10 +16,10 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/security/denial"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/registry/api"
 	"github.com/moldau/moldau/registry/compat"
 	"github.com/moldau/moldau/registry/store"
-	"github.com/moldau/moldau/service"
 )
 
 // bodyBytesMax is the maximum size of a request body. It fits the largest schema, including its

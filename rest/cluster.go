@@ -10,8 +10,8 @@ import (
 
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/metadata"
-	"github.com/moldau/moldau/service"
 )
 
 const (

@@ -17,10 +17,10 @@ import (
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
 	"github.com/moldau/moldau/internal/security/tlshost"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/serde"
-	"github.com/moldau/moldau/service"
 )
 
 const (

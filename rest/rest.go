@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/apiv2"
 	"github.com/moldau/moldau/rest/internal/apiv3"
 	"github.com/moldau/moldau/rest/internal/consumer"
@@ -16,7 +17,6 @@ import (
 	"github.com/moldau/moldau/rest/internal/peers"
 	"github.com/moldau/moldau/rest/internal/producer"
 	"github.com/moldau/moldau/rest/internal/wire"
-	"github.com/moldau/moldau/service"
 )
 
 // Service returns the definition of the service.

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/security/redact"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/rest/internal/wire"
 	"github.com/moldau/moldau/serde"
-	"github.com/moldau/moldau/service"
 )
 
 const strategyPackage = "io.confluent.kafka.serializers.subject."

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/internal/codec/avrobin"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 	"github.com/twmb/avro"
 )
 

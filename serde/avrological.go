@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/internal/codec/logical"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 )
 
 func logicalOf(t *schema.AvroType) logical.Type {

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/internal/codec/avrobin"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 )
 
 // avroDepthMax limits how deeply values may be nested.

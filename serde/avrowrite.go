@@ -10,8 +10,8 @@ import (
 
 	"github.com/moldau/moldau/internal/codec/avrobin"
 	"github.com/moldau/moldau/internal/codec/logical"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 )
 
 // avroWriter converts JSON to Avro's binary encoding.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/moldau/moldau/internal/codec/logical"
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 )
 
 // form is the readable JSON form of a bundled message type. The standard JSON mapping represents

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/pgwire"

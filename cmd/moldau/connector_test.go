@@ -14,8 +14,8 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/service"
 )
 
 // startWorker runs a Connect worker for the duration of the test, and returns its address.

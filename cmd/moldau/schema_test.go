@@ -13,8 +13,8 @@ import (
 
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/registry"
-	"github.com/moldau/moldau/service"
 )
 
 // withRegistry starts a broker with topic t and a registry, and returns the environment that

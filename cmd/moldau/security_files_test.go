@@ -13,8 +13,8 @@ import (
 	nodeservices "github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/console"
 	"github.com/moldau/moldau/internal/security/secprops"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror"
-	"github.com/moldau/moldau/service"
 )
 
 // securityLine is a property that adds protection.

@@ -4,10 +4,10 @@ import (
 	"github.com/moldau/moldau/balancer"
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/console"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror"
 	"github.com/moldau/moldau/registry"
 	"github.com/moldau/moldau/rest"
-	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sql"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/cmd/internal/node/container"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // describeContainer returns what a container runs with the given variables, or its error.

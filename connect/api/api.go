@@ -18,7 +18,7 @@ import (
 	"github.com/moldau/moldau/connect/internal/loglevel"
 	"github.com/moldau/moldau/connect/internal/monitor"
 	"github.com/moldau/moldau/internal/security/denial"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Config holds the dependencies of the REST API. Levels and Monitor are optional.

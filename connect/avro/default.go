@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 )
 
 // defaultOf returns a value in the JSON form that Avro specifies for defaults. ok is false if the

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 )
 
 // SchemaOf returns the Connect schema for an Avro type.

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/client/kafkaclient/drill"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // drillKey is the key of the record in the configuration topic that names the cluster in which the

@@ -5,7 +5,7 @@ import (
 	"github.com/moldau/moldau/connect/internal/loglevel"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // newLevels returns the worker's log levels. A connector's lines also belong to the loggers that

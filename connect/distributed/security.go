@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/worker"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // securitySettings returns the security properties that only Kafka Connect has.

@@ -24,8 +24,8 @@ import (
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/service"
 )
 
 // Cluster is a Kafka cluster that the console shows.

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/balance/moves"
 	"github.com/moldau/moldau/internal/client/balance/moves/executor"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/client/health"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 const hourMs = 60 * 60 * 1000

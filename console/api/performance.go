@@ -11,7 +11,7 @@ import (
 
 	"github.com/moldau/moldau/console/internal/usage"
 	"github.com/moldau/moldau/internal/base/timeout"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 func (a *API) performanceRoutes() {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/console/recordfile"
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 )
 
 // produceRequest is a record as the user entered it. A key or value with a subject is entered as

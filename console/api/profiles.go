@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/client/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/profiling"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // profileBytesMax limits the response of a service.

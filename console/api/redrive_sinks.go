@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // connectorListBytesMax limits the response that lists the configurations of all connectors.

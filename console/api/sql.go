@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // maskedTopics returns the topics of the masks that apply to the caller.

@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
-	"github.com/moldau/moldau/secure/oauth"
+	"github.com/moldau/moldau/internal/secure/oauth"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/registry/store"
-	"github.com/moldau/moldau/service"
 )
 
 // Core is the part of the registry that reads and writes the schemas topic.

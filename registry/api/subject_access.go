@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 	"github.com/moldau/moldau/internal/security/denial"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/registry/store"
-	"github.com/moldau/moldau/service"
 )
 
 // notAuthorized is the error code for a caller without the required permission.

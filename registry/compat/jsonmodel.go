@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/schema/protofile"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/protofile"
 )
 
 // readProtobuf compares two files by field number, because a record contains nothing else to

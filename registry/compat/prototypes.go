@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/schema/protofile"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/protofile"
 )
 
 // protoTypes holds the types that a schema can refer to: its own and those of its imports.

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
+	"github.com/moldau/moldau/internal/schema/protofile"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/protofile"
 )
 
 // aliasedNamesMax is the number of a schema's messages whose subjects are also looked up as aliases.

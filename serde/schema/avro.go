@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 )
 
 // AvroSchema is an Avro schema.

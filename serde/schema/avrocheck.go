@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 )
 
 // checkLinked performs the checks that require all names to be resolved: union branches and

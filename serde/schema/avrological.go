@@ -4,7 +4,7 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 )
 
 func prop(props []tree.Member, name string) *tree.Value {

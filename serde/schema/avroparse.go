@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 )
 
 // avroParser parses Avro schemas as Java's Schema.Parser does. A name may be used before its

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 

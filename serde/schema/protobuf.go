@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/bufbuild/protocompile/ast"
-	"github.com/moldau/moldau/serde/schema/protofile"
+	"github.com/moldau/moldau/internal/schema/protofile"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"

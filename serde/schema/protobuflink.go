@@ -10,7 +10,7 @@ import (
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/ast"
 	"github.com/bufbuild/protocompile/reporter"
-	"github.com/moldau/moldau/serde/schema/protofile"
+	"github.com/moldau/moldau/internal/schema/protofile"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )

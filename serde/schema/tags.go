@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/serde/schema/protofile"
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/protofile"
+	"github.com/moldau/moldau/internal/schema/tree"
 )
 
 // tagsWord is the attribute that holds the tags of records, fields and properties.

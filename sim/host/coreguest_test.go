@@ -17,7 +17,7 @@ func TestCoreGuestOmitsLibraries(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v: %s", err, packages)
 	}
-	for _, library := range []string{"franz-go/pkg/kgo", "aws-sdk-go", "wazero", "moldau/moldau/service"} {
+	for _, library := range []string{"franz-go/pkg/kgo", "aws-sdk-go", "wazero", "moldau/moldau/internal/service"} {
 		if strings.Contains(string(packages), library) {
 			t.Errorf("the core guest imports %s: list the scenario in sim/scenario/libraries.go", library)
 		}

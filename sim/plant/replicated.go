@@ -123,7 +123,7 @@ func replicated() []Plant {
 		{
 			Name: "expires-by-any-clock", Scenario: "clock-jumps", By: []string{"retention"},
 			About: "a leader applies retention by its own clock, however far that is from the other clocks",
-			Edits: []Edit{{"clock/middle/watch.go", "Watch.Ahead", "apart(ahead, 0) > w.differenceMaxMs", "apart(ahead, 0) < 0"}},
+			Edits: []Edit{{"internal/base/middle/watch.go", "Watch.Ahead", "apart(ahead, 0) > w.differenceMaxMs", "apart(ahead, 0) < 0"}},
 		},
 		{
 			Name: "rules-reach-some", Scenario: "acls", By: []string{"liveness"},

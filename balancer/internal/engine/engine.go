@@ -19,7 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/client/balance/moves"
 	"github.com/moldau/moldau/internal/client/balance/moves/executor"
 	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Name is the name of the state topic and of the instances' group.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/balancer/internal/policy"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Settings returns the service's settings. Those without the prefix moldau are Cruise Control's.

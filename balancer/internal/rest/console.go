@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/balancer/internal/policy"
 	"github.com/moldau/moldau/balancer/internal/store"
 	"github.com/moldau/moldau/internal/client/balance"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // shownMovesMax is the number of moves that the status lists.

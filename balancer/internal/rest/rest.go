@@ -22,7 +22,7 @@ import (
 	"github.com/moldau/moldau/balancer/internal/engine"
 	"github.com/moldau/moldau/balancer/internal/policy"
 	"github.com/moldau/moldau/internal/security/denial"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 const (

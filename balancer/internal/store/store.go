@@ -29,7 +29,7 @@ import (
 	"github.com/moldau/moldau/balancer/internal/policy"
 	"github.com/moldau/moldau/internal/client/balance/moves"
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/clock/middle"
+	"github.com/moldau/moldau/internal/base/middle"
 )
 
 const (

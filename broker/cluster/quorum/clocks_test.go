@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/clock/middle"
+	"github.com/moldau/moldau/internal/base/middle"
 )
 
 // TestFirstHeartbeatsAfterAStart runs a controller and one broker whose clocks are a year ahead. No

@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/broker/cluster/peerhealth"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/clock/middle"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/middle"
 )
 
 // loop is the state of the controller role. One goroutine owns it.

@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/clock/middle"
+	"github.com/moldau/moldau/internal/base/middle"
 )
 
 // Versions of the requests that the session sends.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/clock/middle"
+	"github.com/moldau/moldau/internal/base/middle"
 	"github.com/moldau/moldau/internal/protocol/extension"
 )
 

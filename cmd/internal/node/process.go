@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/cmd/internal/node/systemd"
 	"github.com/moldau/moldau/internal/base/profilelabel"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Process describes a node to run in this process.

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/httpclient"
-	"github.com/moldau/moldau/secure/oauth"
+	"github.com/moldau/moldau/internal/secure/oauth"
 )
 
 // providerTimeout limits a request to an OAuth provider.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/codec/logical"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 )
 
 func logicalType(t *schema.AvroType) logical.Type {

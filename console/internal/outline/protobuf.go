@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 )
 
 // firstMessage returns the message that the console serializes.

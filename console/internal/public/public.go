@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // URL returns the console's base URL, without a trailing slash. It is the configured URL or, if

@@ -21,9 +21,9 @@ import (
 	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/base/waits"
 	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
+	"github.com/moldau/moldau/internal/secure/client"
 	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/secure/client"
 )
 
 // DialTimeout limits opening a TCP connection, and separately the TLS handshake.

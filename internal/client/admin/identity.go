@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/secure/client"
+	"github.com/moldau/moldau/internal/secure/client"
 )
 
 // Principal returns the principal as which the connector authenticates, such as "User:alice". It

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/secure/client"
 	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/secure/client"
 )
 
 // ServiceSecurity holds the keys and credentials for HTTP requests to a service.

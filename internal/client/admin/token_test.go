@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/secure/oauth"
 	"github.com/moldau/moldau/internal/testkit/fakes/faketoken"
-	"github.com/moldau/moldau/secure/oauth"
 )
 
 func TestTokenEndpoints(t *testing.T) {

@@ -21,10 +21,10 @@ import (
 	"github.com/moldau/moldau/internal/client/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror/internal/copier"
 	"github.com/moldau/moldau/mirror/internal/follow"
 	"github.com/moldau/moldau/mirror/internal/setting"
-	"github.com/moldau/moldau/service"
 )
 
 // GroupPrefix starts the name of a mirror's group.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror/internal/setting"
-	"github.com/moldau/moldau/service"
 )
 
 // store writes to mirrorinfo.Topic.

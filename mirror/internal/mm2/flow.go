@@ -10,9 +10,9 @@ import (
 
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
-	"github.com/moldau/moldau/service"
 )
 
 const (

@@ -14,10 +14,10 @@ import (
 
 	"github.com/moldau/moldau/internal/client/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
-	"github.com/moldau/moldau/service"
 )
 
 // Load interprets the properties of an mm2.properties file, and returns the service that runs them.

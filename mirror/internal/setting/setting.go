@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // SourcePrefix starts the client properties of the source cluster.

@@ -12,10 +12,10 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/rest/internal/producer"
 	"github.com/moldau/moldau/rest/internal/wire"
-	"github.com/moldau/moldau/serde/schema/tree"
 )
 
 type produceRequest struct {

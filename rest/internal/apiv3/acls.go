@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // aclData is an ACL or a filter, with the names of the API.

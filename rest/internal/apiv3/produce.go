@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/rest/internal/producer"
 	"github.com/moldau/moldau/rest/internal/wire"
-	"github.com/moldau/moldau/service"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/admin/topicadmin"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/rest/internal/metadata"
 	"github.com/moldau/moldau/rest/internal/wire"
-	"github.com/moldau/moldau/service"
 )
 
 func (c *call) withOperations() bool {

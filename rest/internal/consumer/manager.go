@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/wire"
-	"github.com/moldau/moldau/service"
 )
 
 // Config configures a Manager.

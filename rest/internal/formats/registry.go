@@ -15,10 +15,10 @@ import (
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/internal/security/denial"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/wire"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/service"
 )
 
 // The subject name strategies.

@@ -17,8 +17,8 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/security/redact"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/wire"
-	"github.com/moldau/moldau/service"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/admin"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Request is an HTTP request with its response. It is not safe for concurrent use.

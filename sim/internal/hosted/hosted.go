@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sim/world"
 )
 

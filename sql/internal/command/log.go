@@ -23,7 +23,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin/topicadmin"
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // The formats of commands. A server applies no command from the first one whose format it does not know.

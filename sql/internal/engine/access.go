@@ -12,7 +12,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/security/denial"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/sql/internal/sqlerr"

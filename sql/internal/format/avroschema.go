@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 	"github.com/moldau/moldau/sql/internal/types"
 )

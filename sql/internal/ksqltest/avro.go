@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 	"github.com/moldau/moldau/sql/internal/format"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/types"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/schema/tree"
 )
 
 // A decoded key or value is nil, bool, int64, float64, decimal, string, []byte, []any or map[string]any.

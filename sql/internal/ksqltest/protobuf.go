@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
+	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/serde/schema/tree"
 	"github.com/moldau/moldau/sql/internal/format"
 )
 

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/row"
 )

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/display"
 	"github.com/moldau/moldau/sql/internal/engine"

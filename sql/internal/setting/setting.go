@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/security/redact"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde"
-	"github.com/moldau/moldau/service"
 )
 
 // Names of the properties that a session may override.

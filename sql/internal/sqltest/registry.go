@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/format"
 )
 

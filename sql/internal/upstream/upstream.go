@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/setting"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/moldau/moldau/disk/object/storeurl"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // daysMax keeps a validity period within the range of a duration.

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/cmd/internal/cli/acl"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Add installs the completions in root and its subcommands. Call it after App.Setup.

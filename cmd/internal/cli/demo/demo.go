@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/net/transport"
-	"github.com/moldau/moldau/service"
 )
 
 // startTimeout limits the start of the services and the creation of the shop.

@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/cmd/internal/node"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // anyPort is the address of a listener for which the operating system picks the port.

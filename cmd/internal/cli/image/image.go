@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/start"
 	"github.com/moldau/moldau/cmd/internal/node/container"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Command returns the container command.

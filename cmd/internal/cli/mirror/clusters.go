@@ -19,7 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/client/mirroring/cutover"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // clusterFlags select the clusters and the topics of a command.

@@ -7,8 +7,8 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/resident"
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror"
-	"github.com/moldau/moldau/service"
 )
 
 // makerCommand returns the command that runs the MirrorMaker 2 mode.

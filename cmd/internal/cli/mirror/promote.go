@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/client/mirroring/cutover"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 func promoteCommand(a *clikit.App, def *service.Definition) *cobra.Command {

@@ -18,7 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/client/mirroring/cutover"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 func reverseCommand(a *clikit.App, def *service.Definition) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/serve"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // commands returns the commands of the mirror that keeps offsets.

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/client/mirroring/cutover"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 func statusCommand(a *clikit.App, def *service.Definition) *cobra.Command {

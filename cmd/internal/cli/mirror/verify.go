@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/client/mirroring/cutover"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // progressInterval is the interval between progress lines.

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Flags are the flags that configure a service.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/serve"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/container"
 	"github.com/moldau/moldau/cmd/internal/node/formatted"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // options holds the flags of the start command.

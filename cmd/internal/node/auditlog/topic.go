@@ -26,10 +26,10 @@ import (
 	"github.com/moldau/moldau/internal/client/admin/topicadmin"
 	"github.com/moldau/moldau/internal/client/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/secure/client"
 	"github.com/moldau/moldau/internal/security/tlshost"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/secure/client"
-	"github.com/moldau/moldau/service"
 )
 
 const (

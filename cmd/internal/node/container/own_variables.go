@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // belongsToUser reports whether a variable only shares the service's prefix, as CONNECT_DB_PASSWORD

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // variables holds an environment without Kubernetes' service links.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Image describes the Confluent image that a service replaces.

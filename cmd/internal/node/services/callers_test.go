@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // A service must not lend the node's certificate to unauthenticated callers by default.

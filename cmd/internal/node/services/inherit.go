@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // httpsListener is the prefix of the TLS properties of a service's HTTPS listener. Without it, the

@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/providers"
 	"github.com/moldau/moldau/internal/security/secprops"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Login provides a node's services with the properties that they need to connect to it. If the

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // A service whose file selects a security protocol is directed to a listener with that protocol.

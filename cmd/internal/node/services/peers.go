@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/health"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // peersTimeout limits the search for the other instances of one service. It covers the first rebalance of their group.

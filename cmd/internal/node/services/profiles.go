@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/profiling"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // inheritProfiling returns the profiling properties that a service takes from its node.

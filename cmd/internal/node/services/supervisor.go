@@ -25,7 +25,7 @@ import (
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/security/scrapetoken"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Environment variables of a child process.

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/secure/client"
 	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/internal/security/secprops"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/secure/client"
 )
 
 const (

@@ -4,5 +4,5 @@ package admin
 
 import (
 	_ "github.com/moldau/moldau/broker/kafka" // want "must not depend on their users"
-	_ "github.com/moldau/moldau/service"      // want "must not depend on their users"
+	_ "github.com/moldau/moldau/internal/service"      // want "must not depend on their users"
 )

@@ -19,11 +19,11 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
+	"github.com/moldau/moldau/internal/secure/client"
 	"github.com/moldau/moldau/internal/security/tlshost"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/secure/client"
-	"github.com/moldau/moldau/service"
 )
 
 const (

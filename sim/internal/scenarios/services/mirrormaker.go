@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/mirror"
-	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/hosted"

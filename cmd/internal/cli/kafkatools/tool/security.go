@@ -79,7 +79,7 @@ func checkLogin(p Properties) error {
 	}
 	login, err := jaas.Parse(p["sasl.jaas.config"])
 	if err != nil {
-		return nil // package secure/client reports the error
+		return nil // package internal/secure/client reports the error
 	}
 	module := login.Module[strings.LastIndex(login.Module, ".")+1:]
 	if !slices.Contains([]string{"PlainLoginModule", "ScramLoginModule", "OAuthBearerLoginModule", "Krb5LoginModule", "IAMLoginModule", "moldau"}, module) {

@@ -18,8 +18,8 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/secure/oauth"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/secure/oauth"
 )
 
 const (

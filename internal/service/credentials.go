@@ -17,8 +17,8 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/secure/oauth"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/secure/oauth"
 )
 
 // callerHeader names the original caller of a request that another service forwards. Its value is

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/moldau/moldau/internal/secure/client"
 	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/secure/client"
 )
 
 // security holds the TLS and SASL configuration for connections to the cluster.

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/httpclient"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 func startTLS(t *testing.T, h http.Handler, config *tls.Config) (address string) {

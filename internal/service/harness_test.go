@@ -14,7 +14,7 @@ import (
 
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/java/properties"
-	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // start runs a service against a cluster with two topics. Settings have the form name=value. It

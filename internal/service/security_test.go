@@ -19,8 +19,8 @@ import (
 
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/service"
 )
 
 // secrets is a directory with a CA, certificates and password files.

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	tokensource "github.com/moldau/moldau/internal/secure/oauth"
 	"github.com/moldau/moldau/internal/security/jaas"
 	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/secure"
-	tokensource "github.com/moldau/moldau/secure/oauth"
 )
 
 // Security holds the TLS and SASL settings for connections to a cluster.
