@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/livetest"
-	"github.com/moldau/moldau/connect/connectors/saas"
+	"github.com/moldau/moldau/connect/connectors/internal/salesforce"
+	"github.com/moldau/moldau/connect/connectors/internal/servicenow"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
@@ -49,14 +50,14 @@ func (s service) await(t *testing.T, c *sdk.Connector, properties []string, want
 // salesforce writes with both sinks and reads with the three sources.
 func (s service) salesforce(t *testing.T) {
 	name, since := fmt.Sprint("moldau_test_", time.Now().UnixMilli()), s.now().Add(-time.Minute).UTC().Format(time.RFC3339)
-	sink := sdktest.New(t, saas.SalesforceSink(), with(s.config, "salesforce.object=Contact", "salesforce.use.custom.id.field=true", "salesforce.custom.id.field.name=Ext__c", "behavior.on.null.values=delete"))
+	sink := sdktest.New(t, salesforce.Sink(), with(s.config, "salesforce.object=Contact", "salesforce.use.custom.id.field=true", "salesforce.custom.id.field.name=Ext__c", "behavior.on.null.values=delete"))
 	sink.Strict = true
 	defer put(t, sink, jsonRecords(t, fmt.Sprintf("%q -> null", name)))
 	put(t, sink, jsonRecords(t, fmt.Sprintf(`%q -> {"LastName": %[1]q}`, name), fmt.Sprintf(`%q -> {"MailingCity": %[1]q, "Birthdate": "1969-12-31"}`, name)))
-	s.await(t, saas.SalesforceBulkSource(), []string{"salesforce.object=Contact", "salesforce.since=" + since}, name+","+name+",1969-12-31", "LastName", "MailingCity", "Birthdate")
-	s.await(t, saas.SalesforceCDCSource(), []string{"salesforce.cdc.name=ContactChangeEvent", "salesforce.initial.start=all"}, "updated,"+name+",1969-12-31", "_EventType", "MailingCity", "Birthdate")
-	put(t, sdktest.New(t, saas.SalesforceEventSink(), with(s.config, "salesforce.platform.event.name=Order__e")), jsonRecords(t, fmt.Sprintf(`{"Number__c": %q}`, name)))
-	s.await(t, saas.SalesforceEventSource(), []string{"salesforce.platform.event.name=Order__e", "salesforce.initial.start=all"}, name, "Number__c")
+	s.await(t, salesforce.BulkSource(), []string{"salesforce.object=Contact", "salesforce.since=" + since}, name+","+name+",1969-12-31", "LastName", "MailingCity", "Birthdate")
+	s.await(t, salesforce.CDCSource(), []string{"salesforce.cdc.name=ContactChangeEvent", "salesforce.initial.start=all"}, "updated,"+name+",1969-12-31", "_EventType", "MailingCity", "Birthdate")
+	put(t, sdktest.New(t, salesforce.EventSink(), with(s.config, "salesforce.platform.event.name=Order__e")), jsonRecords(t, fmt.Sprintf(`{"Number__c": %q}`, name)))
+	s.await(t, salesforce.EventSource(), []string{"salesforce.platform.event.name=Order__e", "salesforce.initial.start=all"}, name, "Number__c")
 }
 
 // serviceNow inserts, updates, reads and deletes an incident.
@@ -64,11 +65,11 @@ func (s service) serviceNow(t *testing.T) {
 	id := fmt.Sprintf("%032x", time.Now().UnixNano())
 	key, since := fmt.Sprintf(`{"sysId": %q} -> `, id), s.now().Add(-time.Minute).UTC().Format(time.RFC3339)
 	s.config = with(s.config, "servicenow.table=incident")
-	sink := sdktest.New(t, saas.ServiceNowSink(), s.config)
+	sink := sdktest.New(t, servicenow.Sink(), s.config)
 	sink.Strict = true
 	defer put(t, sink, jsonRecords(t, key+"null", key+"null"))
 	put(t, sink, jsonRecords(t, key+`{"short_description": "moldau_test"}`, key+`{"description": "ž"}`))
-	s.await(t, saas.ServiceNowSource(), []string{"servicenow.since=" + since}, id+",moldau_test,ž", "sys_id", "short_description", "description")
+	s.await(t, servicenow.Source(), []string{"servicenow.since=" + since}, id+",moldau_test,ž", "sys_id", "short_description", "description")
 }
 
 func TestRealServiceSalesforce(t *testing.T) { realService(t, "MOLDAU_TEST_SALESFORCE").salesforce(t) }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/connectors/internal/reread"
-	"github.com/moldau/moldau/connect/connectors/saas"
+	"github.com/moldau/moldau/connect/connectors/internal/salesforce"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
 	"github.com/moldau/moldau/internal/testkit/fakes/fakesalesforce"
@@ -47,7 +47,7 @@ func TestSalesforceRestore(t *testing.T) {
 	t.Parallel()
 	f := fakesalesforce.Start(t)
 	polled{
-		Bench: sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f)), field: "LastName", advance: f.Advance, backup: f.Backup,
+		Bench: sdktest.New(t, salesforce.BulkSource(), bulkConfig(f)), field: "LastName", advance: f.Advance, backup: f.Backup,
 		insert:      func(value string) string { return f.Create(fakes.Row{"LastName": value}, 0) },
 		update:      func(id, value string) { f.Change("UPDATE", fakes.Row{"LastName": value}, id) },
 		remove:      func(id string) { f.Change("DELETE", fakes.Row{"LastName": ""}, id) },

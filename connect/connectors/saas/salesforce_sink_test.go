@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/connect/connectors/saas"
+	"github.com/moldau/moldau/connect/connectors/internal/salesforce"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
@@ -42,7 +42,7 @@ func TestSalesforceSinkKills(t *testing.T) {
 			texts = append(texts, fmt.Sprintf(`%q -> {"LastName": "%d"}`, key, i))
 		}
 	}
-	b := sdktest.New(t, saas.SalesforceSink(), upsertConfig(f, "behavior.on.null.values=delete"))
+	b := sdktest.New(t, salesforce.Sink(), upsertConfig(f, "behavior.on.null.values=delete"))
 	b.Strict = true
 	b.KillSink(jsonRecords(t, texts...), 100, 1)
 	got := map[string]string{}
@@ -58,7 +58,7 @@ func TestSalesforceSinkTrials(t *testing.T) {
 		f := fakesalesforce.Start(t)
 		url, timeout := serve(f)
 		return sdktest.Trial{
-			Connector: saas.SalesforceSink(), Config: upsertConfig(f, "salesforce.instance="+url, "request.timeout.ms="+timeout, "max.retries=0"), Unwritable: []int64{4},
+			Connector: salesforce.Sink(), Config: upsertConfig(f, "salesforce.instance="+url, "request.timeout.ms="+timeout, "max.retries=0"), Unwritable: []int64{4},
 			Records: jsonRecords(t, `0 -> {"LastName": "a"}`, `1 -> {"LastName": "a"}`, `2 -> {"LastName": "a"}`, `3 -> {"LastName": "a"}`, `4 -> {}`, `5 -> {"LastName": "a"}`),
 			Stored: func(r sdk.Record) bool {
 				return slices.Contains(strings.Fields(column(f.Contacts(), "Ext__c")), fmt.Sprint(r.Offset))
@@ -70,7 +70,7 @@ func TestSalesforceSinkTrials(t *testing.T) {
 func TestSalesforceSinkRejects(t *testing.T) {
 	t.Parallel()
 	f := fakesalesforce.Start(t)
-	b := sdktest.New(t, saas.SalesforceSink(), upsertConfig(f, "salesforce.ignore.fields=extra"))
+	b := sdktest.New(t, salesforce.Sink(), upsertConfig(f, "salesforce.ignore.fields=extra"))
 	f.FailSaves("UNABLE_TO_LOCK_ROW", "STORAGE_LIMIT_EXCEEDED")
 	bad := []string{
 		`{"LastName": "no key"}`, `"b" -> "text"`, `"c" -> {"LastName": "x", "Unknown": 1}`, `"d" -> {"LastName": "x", "Count__c": 1.5}`, `"e" -> {"LastName": "x", "Birthdate": "31.1.2024"}`,
@@ -86,7 +86,7 @@ func TestSalesforceSinkRejects(t *testing.T) {
 func TestSalesforceSinkDebeziumValues(t *testing.T) {
 	t.Parallel()
 	f := fakesalesforce.Start(t)
-	b := sdktest.New(t, saas.SalesforceSink(), upsertConfig(f))
+	b := sdktest.New(t, salesforce.Sink(), upsertConfig(f))
 	b.Strict = true
 	records := jsonRecords(t, `"a" -> {"LastName": "x", "Description": "long"}`, `"a" -> {"LastName": "y", "Description": "__debezium_unavailable_value"}`, `"a" -> {}`)
 	records[2].Value = debeziumTime("Seen__c", "Date", int32(20090))
@@ -99,7 +99,7 @@ func TestSalesforceSinkDebeziumValues(t *testing.T) {
 func TestSalesforceSinkStopsAtInvalidRecord(t *testing.T) {
 	t.Parallel()
 	f := fakesalesforce.Start(t)
-	b := sdktest.New(t, saas.SalesforceSink(), with(f.Config(), "salesforce.object=Contact"))
+	b := sdktest.New(t, salesforce.Sink(), with(f.Config(), "salesforce.object=Contact"))
 	b.Strict = true
 	err := b.TryPut(jsonRecords(t, `{"LastName": "a"}`, `{"FirstName": "b"}`, `{"LastName": "c"}`))
 	expectText(t, fmt.Sprint(err), "REQUIRED_FIELD_MISSING")
@@ -118,8 +118,8 @@ func TestSalesforceSinkAssignmentRules(t *testing.T) {
 		f := fakesalesforce.Start(t)
 		f.AddField("Owner__c")
 		option := "salesforce.assignment.rules=" + rules
-		put(t, sdktest.New(t, saas.SalesforceSink(), with(f.Config(), "salesforce.object=Contact", option)), jsonRecords(t, `{"LastName": "a"}`))
-		put(t, sdktest.New(t, saas.SalesforceSink(), upsertConfig(f, option)), jsonRecords(t, `"b" -> {"LastName": "b"}`))
+		put(t, sdktest.New(t, salesforce.Sink(), with(f.Config(), "salesforce.object=Contact", option)), jsonRecords(t, `{"LastName": "a"}`))
+		put(t, sdktest.New(t, salesforce.Sink(), upsertConfig(f, option)), jsonRecords(t, `"b" -> {"LastName": "b"}`))
 		expect(t, column(f.Contacts(), "Owner__c"), want)
 	}
 }
@@ -128,7 +128,7 @@ func TestSalesforceSinkCreateOnlyField(t *testing.T) {
 	t.Parallel()
 	f := fakesalesforce.Start(t)
 	f.AddCreateOnlyField("Parent__c")
-	b := sdktest.New(t, saas.SalesforceSink(), upsertConfig(f))
+	b := sdktest.New(t, salesforce.Sink(), upsertConfig(f))
 	b.Strict = true
 	put(t, b, jsonRecords(t, `"a" -> {"LastName": "old", "Parent__c": "p"}`, `"a" -> {"LastName": "new", "Parent__c": "p"}`, `"b" -> {"LastName": "b", "Parent__c": "q"}`))
 	expect(t, column(f.Contacts(), "LastName")+" "+column(f.Contacts(), "Parent__c"), "new b p q")
@@ -146,7 +146,7 @@ func TestSalesforceSinkRequestBudget(t *testing.T) {
 		"salesforce.use.custom.id.field=false salesforce.custom.id.field.name=": 12,
 	} {
 		f := fakesalesforce.Start(t)
-		b := sdktest.New(t, saas.SalesforceSink(), upsertConfig(f, strings.Fields(properties)...))
+		b := sdktest.New(t, salesforce.Sink(), upsertConfig(f, strings.Fields(properties)...))
 		before := f.Requests() + 1 // the task describes the object
 		put(t, b, jsonRecords(t, texts...))
 		expect(t, fmt.Sprint(len(f.Contacts()), len(b.Rejected)+len(b.Skipped()), f.Requests()-before), fmt.Sprint(800, 200, want))
@@ -157,7 +157,7 @@ func TestSalesforceSinkRequestBudget(t *testing.T) {
 func TestSalesforceSinkLimits(t *testing.T) {
 	t.Parallel()
 	f := fakesalesforce.Start(t)
-	b := sdktest.New(t, saas.SalesforceSink(), upsertConfig(f, "behavior.on.null.values=delete"))
+	b := sdktest.New(t, salesforce.Sink(), upsertConfig(f, "behavior.on.null.values=delete"))
 	b.Strict = true
 	var upserts, deletes []string
 	for i := range 450 {

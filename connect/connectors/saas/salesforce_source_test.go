@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/saas"
+	"github.com/moldau/moldau/connect/connectors/internal/salesforce"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
@@ -56,13 +56,13 @@ func TestSalesforceValues(t *testing.T) {
 	row["Opens__c"] = "08:30:00.25"
 	f.Change("GAP_UPDATE", nil, f.Create(stored, 0))
 	f.Advance(time.Hour)
-	bulk := sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f)).Open()
+	bulk := sdktest.New(t, salesforce.BulkSource(), bulkConfig(f)).Open()
 	defer bulk.Close()
-	events := sdktest.New(t, saas.SalesforceCDCSource(), cdcConfig(f, "salesforce.initial.start=all")).Open()
+	events := sdktest.New(t, salesforce.CDCSource(), cdcConfig(f, "salesforce.initial.start=all")).Open()
 	defer events.Close()
 	records := append(bulk.Read(1), events.Read(2)...)
 	target := fakesalesforce.Start(t)
-	put(t, sdktest.New(t, saas.SalesforceSink(), with(target.Config(), "salesforce.object=Contact", "override.event.type=true")), records)
+	put(t, sdktest.New(t, salesforce.Sink(), with(target.Config(), "salesforce.object=Contact", "override.event.type=true")), records)
 	expect(t, len(target.Contacts()), 3)
 	for i, copied := range target.Contacts() {
 		for name, want := range row {
@@ -78,7 +78,7 @@ func TestSalesforceBulkKills(t *testing.T) {
 	f := fakesalesforce.Start(t)
 	createContacts(f, 700)
 	f.Advance(time.Hour)
-	b := sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f, "batch.max.rows=40"))
+	b := sdktest.New(t, salesforce.BulkSource(), bulkConfig(f, "batch.max.rows=40"))
 	b.Keep, b.Change = 8, func() { f.AddField("New__c") }
 	all := b.KillSource(100, 1, func(all []sdk.Record) bool { return len(all) >= 700 })
 	expect(t, distinct(all, "Id"), 700)
@@ -96,7 +96,7 @@ func TestSalesforceBulkPolling(t *testing.T) {
 	f.Advance(time.Hour)
 	f.Create(fakes.Row{"LastName": "late"}, time.Minute) // commits after the first query
 	f.Advance(time.Second)
-	s := sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f)).Open()
+	s := sdktest.New(t, salesforce.BulkSource(), bulkConfig(f)).Open()
 	defer s.Close()
 	expect(t, show(s.Read(2), "LastName", "_EventType"), "n1,created n0,created")
 	f.AddField("New__c")
@@ -118,7 +118,7 @@ func TestSalesforceBulkJobBudget(t *testing.T) {
 	f.SetLatency(200 * time.Millisecond)
 	createContacts(f, 1)
 	f.Advance(time.Hour)
-	s := sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f)).Open()
+	s := sdktest.New(t, salesforce.BulkSource(), bulkConfig(f)).Open()
 	defer s.Close()
 	s.Read(1)
 	before := f.Requests()
@@ -138,7 +138,7 @@ func TestSalesforceObjectWithoutBulkAPI(t *testing.T) {
 	f.DisableBulk()
 	createContacts(f, 120)
 	f.Advance(time.Hour)
-	b := sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f))
+	b := sdktest.New(t, salesforce.BulkSource(), bulkConfig(f))
 	s := b.Open()
 	s.Read(50)
 	s.Close()
@@ -152,7 +152,7 @@ func TestSalesforceBulkJobIsGone(t *testing.T) {
 	f := fakesalesforce.Start(t)
 	createContacts(f, 5)
 	f.Advance(time.Hour)
-	b := sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f, "batch.max.rows=2"))
+	b := sdktest.New(t, salesforce.BulkSource(), bulkConfig(f, "batch.max.rows=2"))
 	for _, lose := range []func(){func() {}, func() { f.Advance(8 * 24 * time.Hour) }, func() { b.Config["salesforce.version"] = "60.0" }} {
 		lose()
 		s := b.Open()
@@ -166,7 +166,7 @@ func TestSalesforceChangeEvents(t *testing.T) {
 	f := fakesalesforce.Start(t)
 	ids := createContacts(f, 2)
 	f.Advance(time.Hour)
-	s := sdktest.New(t, saas.SalesforceCDCSource(), cdcConfig(f, "historical.snapshot=true", "emit.tombstone.on.delete=true")).Open()
+	s := sdktest.New(t, salesforce.CDCSource(), cdcConfig(f, "historical.snapshot=true", "emit.tombstone.on.delete=true")).Open()
 	defer s.Close()
 	awaitPosition(f, s)
 	expect(t, show(s.Read(2), "LastName"), "n1 n0")
@@ -203,7 +203,7 @@ func TestSalesforceReplicates(t *testing.T) {
 	f := fakesalesforce.Start(t)
 	ids := createContacts(f, 150)
 	f.Advance(time.Hour)
-	b := sdktest.New(t, saas.SalesforceCDCSource(), cdcConfig(f, "historical.snapshot=true", "emit.tombstone.on.delete=true", "batch.max.rows=40"))
+	b := sdktest.New(t, salesforce.CDCSource(), cdcConfig(f, "historical.snapshot=true", "emit.tombstone.on.delete=true", "batch.max.rows=40"))
 	s := b.Open()
 	awaitPosition(f, s)
 	s.Close()
@@ -217,7 +217,7 @@ func TestSalesforceReplicates(t *testing.T) {
 	}
 	all := b.KillSource(100, 2, func(all []sdk.Record) bool { return len(all) > 0 && get(all[len(all)-1], "LastName") == "last" })
 	target := fakesalesforce.Start(t)
-	sink := sdktest.New(t, saas.SalesforceSink(), upsertConfig(target))
+	sink := sdktest.New(t, salesforce.Sink(), upsertConfig(target))
 	sink.Strict = true
 	put(t, sink, all)
 	contacts := func(f *fakesalesforce.Server, id string) string {
@@ -235,7 +235,7 @@ func TestSalesforceRestartBeforeFirstEvent(t *testing.T) {
 	f := fakesalesforce.Start(t)
 	f.Create(fakes.Row{"LastName": "before"}, 0)
 	f.Advance(time.Hour)
-	b := sdktest.New(t, saas.SalesforceCDCSource(), cdcConfig(f))
+	b := sdktest.New(t, salesforce.CDCSource(), cdcConfig(f))
 	s := b.Open()
 	s.Wait()
 	s.Close()
@@ -248,7 +248,7 @@ func TestSalesforceRestartBeforeFirstEvent(t *testing.T) {
 func TestSalesforceExpiredPosition(t *testing.T) {
 	t.Parallel()
 	f := fakesalesforce.Start(t)
-	b := sdktest.New(t, saas.SalesforceCDCSource(), cdcConfig(f))
+	b := sdktest.New(t, salesforce.CDCSource(), cdcConfig(f))
 	s := b.Open()
 	awaitPosition(f, s)
 	s.Close()
@@ -272,7 +272,7 @@ func TestSalesforceExpiredPosition(t *testing.T) {
 
 func TestSalesforceSubscriptionKeepsFailing(t *testing.T) {
 	t.Parallel()
-	b := sdktest.New(t, saas.SalesforceCDCSource(), cdcConfig(fakesalesforce.Start(t)))
+	b := sdktest.New(t, salesforce.CDCSource(), cdcConfig(fakesalesforce.Start(t)))
 	b.Config["salesforce.pubsub.url"] = fakes.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
 	s := b.Open()
 	defer s.Close()
@@ -289,9 +289,9 @@ func TestSalesforcePlatformEvents(t *testing.T) {
 	}
 	config := with(f.Config(), "salesforce.platform.event.name=Order__e")
 	f.FailSaves("LIMIT_EXCEEDED")
-	put(t, sdktest.New(t, saas.SalesforceEventSink(), config), jsonRecords(t, texts...))
+	put(t, sdktest.New(t, salesforce.EventSink(), config), jsonRecords(t, texts...))
 	f.Publish(fakes.Row{"Number__c": "last"})
-	b := sdktest.New(t, saas.SalesforceEventSource(), orderConfig(f))
+	b := sdktest.New(t, salesforce.EventSource(), orderConfig(f))
 	b.Keep = 4
 	all := b.KillSource(100, 3, func(all []sdk.Record) bool { return len(all) > 0 && get(all[len(all)-1], "Number__c") == "last" })
 	expect(t, distinct(all, "Number__c"), 601)
@@ -299,9 +299,9 @@ func TestSalesforcePlatformEvents(t *testing.T) {
 	expect(t, show(all[:1], "Amount__c", "ReplayId", "EventUuid", "CreatedDate", "_ObjectType"), "1.5,3,uuid-0,2025-03-01T12:00:00Z,Order__e")
 
 	other := fakesalesforce.Start(t)
-	sdktest.New(t, saas.SalesforceEventSink(), with(config, "salesforce.instance="+other.URL)).KillSink(jsonRecords(t, texts...), 100, 4)
+	sdktest.New(t, salesforce.EventSink(), with(config, "salesforce.instance="+other.URL)).KillSink(jsonRecords(t, texts...), 100, 4)
 	other.Publish(fakes.Row{"Number__c": "last"})
-	all = sdktest.New(t, saas.SalesforceEventSource(), orderConfig(other)).KillSource(0, 0, func(all []sdk.Record) bool { return len(all) > 0 && get(all[len(all)-1], "Number__c") == "last" })
+	all = sdktest.New(t, salesforce.EventSource(), orderConfig(other)).KillSource(0, 0, func(all []sdk.Record) bool { return len(all) > 0 && get(all[len(all)-1], "Number__c") == "last" })
 	expect(t, distinct(all, "Number__c"), 601)
 }
 
@@ -311,7 +311,7 @@ func TestSalesforceValidation(t *testing.T) {
 	if err := os.WriteFile(key, []byte("\ufeff"+strings.ReplaceAll(fakes.KeyPEM(), "\n", "\r\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	bulk, cdc, sink := saas.SalesforceBulkSource(), saas.SalesforceCDCSource(), saas.SalesforceSink()
+	bulk, cdc, sink := salesforce.BulkSource(), salesforce.CDCSource(), salesforce.Sink()
 	for _, c := range []struct {
 		connector *sdk.Connector
 		config    map[string]string

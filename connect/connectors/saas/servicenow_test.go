@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
-	"github.com/moldau/moldau/connect/connectors/saas"
+	"github.com/moldau/moldau/connect/connectors/internal/servicenow"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
@@ -17,7 +17,7 @@ import (
 )
 
 func incidents(t *testing.T, f *fakeservicenow.Server, properties ...string) *sdktest.Bench {
-	return sdktest.New(t, saas.ServiceNowSource(), with(with(f.Config(), "kafka.topic=incidents"), properties...))
+	return sdktest.New(t, servicenow.Source(), with(with(f.Config(), "kafka.topic=incidents"), properties...))
 }
 
 // TestServiceNowSourceKills reads pages that end within a second, and pages that ACLs leave short or
@@ -124,7 +124,7 @@ func TestServiceNowSinkKills(t *testing.T) {
 	for i := range 300 {
 		texts, want = append(texts, fmt.Sprintf(`{"number": %d}`, i)), append(want, fmt.Sprint(i))
 	}
-	b := sdktest.New(t, saas.ServiceNowSink(), f.Config())
+	b := sdktest.New(t, servicenow.Sink(), f.Config())
 	b.Strict = true
 	b.KillSink(jsonRecords(t, texts...), 100, 1)
 	expect(t, column(f.Rows(), "number"), strings.Join(want, " "))
@@ -137,7 +137,7 @@ func TestServiceNowSinkTrials(t *testing.T) {
 		f.Save(fakes.Row{"sys_id": "old", "number": "2"}, 0)
 		url, timeout := serve(f)
 		return sdktest.Trial{
-			Connector: saas.ServiceNowSink(), Config: with(f.Config(), "servicenow.url="+url, "read.timeout.ms="+timeout, "retry.max.times=0"), Unwritable: []int64{4},
+			Connector: servicenow.Sink(), Config: with(f.Config(), "servicenow.url="+url, "read.timeout.ms="+timeout, "retry.max.times=0"), Unwritable: []int64{4},
 			Records: jsonRecords(t, `{"number": 0}`, `{"number": 1}`, `{"sysId": "old"} -> null`, `{"sysId": "x"} -> {"number": 3}`, `{"priority": 0}`, `{"number": 5}`),
 			Stored: func(r sdk.Record) bool {
 				return slices.Contains(strings.Fields(column(f.Rows(), "number")), fmt.Sprint(r.Offset)) == (r.Value.Value != nil)
@@ -150,7 +150,7 @@ func TestServiceNowSink(t *testing.T) {
 	t.Parallel()
 	f := fakeservicenow.Start(t)
 	f.Save(fakes.Row{"sys_id": "hidden", "category": "secret"}, 0)
-	b := sdktest.New(t, saas.ServiceNowSink(), with(f.Config(), "servicenow.ignore.fields=extra"))
+	b := sdktest.New(t, servicenow.Sink(), with(f.Config(), "servicenow.ignore.fields=extra"))
 	records := jsonRecords(t,
 		`{"sysId": "a"} -> {"number": "1", "description": "x", "active": true, "caller_id": {"link": "l", "value": "42"}}`, `{"sys_id": "a", "description": null, "extra": 1}`,
 		`{"sysId": "b"} -> {}`, `{"sysId": "b"} -> null`, `{"sysId": "b"} -> null`,
@@ -170,7 +170,7 @@ func TestServiceNowSink(t *testing.T) {
 func TestServiceNowSinkTimes(t *testing.T) {
 	t.Parallel()
 	f := fakeservicenow.Start(t)
-	b := sdktest.New(t, saas.ServiceNowSink(), f.Config())
+	b := sdktest.New(t, servicenow.Sink(), f.Config())
 	put(t, b, sdktest.Records("t",
 		debeziumTime("due_date", "Date", int32(20090)), debeziumTime("due_date", "Timestamp", int64(1735787045000)),
 		debeziumTime("due_date", "MicroTimestamp", int64(1735787045000001)), debeziumTime("due_date", "ZonedTimestamp", "2025-01-02T04:04:05+01:00")))
@@ -185,7 +185,7 @@ func TestServiceNowSinkTimes(t *testing.T) {
 func TestServiceNowSinkKeepsUnavailableValues(t *testing.T) {
 	t.Parallel()
 	f := fakeservicenow.Start(t)
-	put(t, sdktest.New(t, saas.ServiceNowSink(), f.Config()),
+	put(t, sdktest.New(t, servicenow.Sink(), f.Config()),
 		jsonRecords(t, `{"sys_id": "a", "description": "long"}`, `{"sys_id": "a", "number": "2", "description": "__debezium_unavailable_value"}`))
 	expect(t, column(f.Rows(), "number")+column(f.Rows(), "description"), "2long")
 }
@@ -199,16 +199,16 @@ func TestServiceNowValidation(t *testing.T) {
 		"servicenow.api.key=wrong":  "check the key",
 		"servicenow.table=Incident": "not a label", "servicenow.query=a=1^NQb=2": "remove NQ", "servicenow.timestamp.field=modified": "sys_created_on",
 	} {
-		expectText(t, problems(t, saas.ServiceNowSource(), with(f.Config(), "kafka.topic=t", property)), want)
+		expectText(t, problems(t, servicenow.Source(), with(f.Config(), "kafka.topic=t", property)), want)
 	}
-	expect(t, problems(t, saas.ServiceNowSink(), with(f.Config(), "servicenow.user=", "servicenow.api.key=key")), "")
+	expect(t, problems(t, servicenow.Sink(), with(f.Config(), "servicenow.user=", "servicenow.api.key=key")), "")
 }
 
 // A task uses one session, and one request for each record. It starts a new session when needed.
 func TestServiceNowSinkBudget(t *testing.T) {
 	t.Parallel()
 	f := fakeservicenow.Start(t)
-	task := conntest.OpenSink(t, saas.ServiceNowSink(), f.Config())
+	task := conntest.OpenSink(t, servicenow.Sink(), f.Config())
 	f.Set(fakeservicenow.Quirks{Latency: 250 * time.Millisecond, RequestsPerHour: 20})
 	records := jsonRecords(t, slices.Repeat([]string{`{"number": "1"}`}, 25)...)
 	err := task.Put(t.Context(), records)
@@ -224,6 +224,6 @@ func TestServiceNowRangeACL(t *testing.T) {
 		f := fakeservicenow.Start(t)
 		f.Save(fakes.Row{}, 0)
 		f.Set(fakeservicenow.Quirks{Unqueryable: field})
-		expectText(t, problems(t, saas.ServiceNowSource(), with(f.Config(), "kafka.topic=t")), field+", which requires passing the query_range ACL")
+		expectText(t, problems(t, servicenow.Source(), with(f.Config(), "kafka.topic=t")), field+", which requires passing the query_range ACL")
 	}
 }

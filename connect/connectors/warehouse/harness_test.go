@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/warehouse"
+	"github.com/moldau/moldau/connect/connectors/internal/bigquery"
+	"github.com/moldau/moldau/connect/connectors/internal/redshift"
+	"github.com/moldau/moldau/connect/connectors/internal/snowflake"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
@@ -100,7 +102,7 @@ const (
 
 func bigQuery(t *testing.T) (service, *fakebigquery.Server) {
 	fake := fakebigquery.Start(t)
-	s := service{warehouse.BigQuerySink(), fake.Config(), bigQueryUpserts, fake.Rows, fake.Drop}
+	s := service{bigquery.Sink(), fake.Config(), bigQueryUpserts, fake.Rows, fake.Drop}
 	s.config = s.with(bigQueryEvolves + " bigQueryRetryWait=0")
 	return s, fake
 }
@@ -120,7 +122,7 @@ func (d draining) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, erro
 
 func snowflake(t *testing.T) (service, *fakesnowflake.Server) {
 	fake := fakesnowflake.Start(t)
-	c := warehouse.SnowflakeSink()
+	c := snowflake.Sink()
 	open := c.OpenSink
 	c.OpenSink = func(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 		task, err := open(ctx, t)
@@ -134,7 +136,7 @@ func snowflake(t *testing.T) (service, *fakesnowflake.Server) {
 
 func redshift(t *testing.T) (service, *fakeredshift.Server) {
 	fake := fakeredshift.Start(t, sdktest.Postgres(t).Port)
-	s := service{warehouse.RedshiftSink(), fake.Config(), redshiftUpserts, fake.Rows, func(table string) { fake.Exec("DROP TABLE " + table) }}
+	s := service{redshift.Sink(), fake.Config(), redshiftUpserts, fake.Rows, func(table string) { fake.Exec("DROP TABLE " + table) }}
 	s.config = s.with(redshiftEvolves + " retry.backoff.ms=0")
 	return s, fake
 }

@@ -4,14 +4,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/connect/connectors/mongodb"
+	mongosink "github.com/moldau/moldau/connect/connectors/internal/mongodb/sink"
+	mongosource "github.com/moldau/moldau/connect/connectors/internal/mongodb/source"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
 // TestInvalidConfigurations covers the errors that are found before a connector dials.
 func TestInvalidConfigurations(t *testing.T) {
 	const uri = "mongodb://127.0.0.1:1/"
-	source, native, sink := mongodb.Source(), mongodb.ChangeStreamSource(), mongodb.Sink()
+	source, native, sink := mongosource.Debezium(), mongosource.Native(), mongosink.Connector()
 	for _, c := range []struct {
 		connector      *sdk.Connector
 		property, want string

@@ -12,7 +12,8 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
-	"github.com/moldau/moldau/connect/connectors/mongodb"
+	mongosink "github.com/moldau/moldau/connect/connectors/internal/mongodb/sink"
+	mongosource "github.com/moldau/moldau/connect/connectors/internal/mongodb/source"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
@@ -156,17 +157,17 @@ func (d *database) bench(c *sdk.Connector, standard, more []string) *sdktest.Ben
 
 func (d *database) debezium(more ...string) *sdktest.Bench {
 	d.Helper()
-	return d.bench(mongodb.Source(), []string{"mongodb.connection.string=" + d.uri + "&appName=connector", "topic.prefix=db", "database.include.list=" + d.name, "poll.interval.ms=20"}, more)
+	return d.bench(mongosource.Debezium(), []string{"mongodb.connection.string=" + d.uri + "&appName=connector", "topic.prefix=db", "database.include.list=" + d.name, "poll.interval.ms=20"}, more)
 }
 
 func (d *database) native(more ...string) *sdktest.Bench {
 	d.Helper()
-	return d.bench(mongodb.ChangeStreamSource(), []string{"connection.uri=" + d.uri + "&appName=connector", "database=" + d.name, "poll.await.time.ms=20"}, more)
+	return d.bench(mongosource.Native(), []string{"connection.uri=" + d.uri + "&appName=connector", "database=" + d.name, "poll.await.time.ms=20"}, more)
 }
 
 func (d *database) sink(more ...string) *sdktest.Bench {
 	d.Helper()
-	return d.bench(mongodb.Sink(), []string{"connection.uri=" + d.uri + "&appName=connector", "database=" + d.name}, more)
+	return d.bench(mongosink.Connector(), []string{"connection.uri=" + d.uri + "&appName=connector", "database=" + d.name}, more)
 }
 
 // drain reads until the source is caught up. It continues after retriable errors, as the worker does.

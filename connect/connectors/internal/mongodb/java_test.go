@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/moldau/moldau/connect/connectors/mongodb"
+	mongosource "github.com/moldau/moldau/connect/connectors/internal/mongodb/source"
 	"github.com/moldau/moldau/connect/convert"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
@@ -40,9 +40,9 @@ func matchesJava(d *database) {
 	d.script("before.jsonl")
 	for i, name := range names {
 		text := strings.NewReplacer("URI", d.uri, `\\`, `\`).Replace(strings.Join(d.lines(name+".properties"), "\n"))
-		connector := mongodb.ChangeStreamSource()
+		connector := mongosource.Native()
 		if strings.Contains(text, "debezium") {
-			connector = mongodb.Source()
+			connector = mongosource.Debezium()
 		}
 		benches[i] = d.bench(connector, strings.Split(text, "\n"), []string{"poll.interval.ms=20"})
 		records[i] = catchUp(benches[i])

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/mongodb"
+	mongosource "github.com/moldau/moldau/connect/connectors/internal/mongodb/source"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
@@ -149,7 +149,7 @@ func TestSecurity(t *testing.T) {
 		"mongodb.connection.string=mongodb://" + address(server) + "/?tls=true": "unknown authority",
 		"mongodb.connection.string=" + uri("") + "&replicaSet=other":            "not a member of the replica set other",
 	} {
-		got := problems(t, mongodb.Source(), append(reader, property)...)
+		got := problems(t, mongosource.Debezium(), append(reader, property)...)
 		if d.expectError(fmt.Errorf("%s", got), want); strings.Contains(got, "hunter2") {
 			t.Errorf("the message contains the password: %s", got)
 		}
