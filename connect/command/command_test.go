@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/command"
-	"github.com/moldau/moldau/connect/connectors/file"
+	"github.com/moldau/moldau/connect/internal/connectors/file"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/internal/conntest"
+	"github.com/moldau/moldau/connect/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 )

@@ -1,0 +1,172 @@
+package mongodb_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/moldau/moldau/connect/internal/conntest"
+	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
+)
+
+// expectStatus checks that the problems of the last task contain each text. Without texts, it expects none.
+func (d *database) expectStatus(b *sdktest.Bench, texts ...string) {
+	d.Helper()
+	got := b.Problems()
+	for _, text := range texts {
+		if !strings.Contains(fmt.Sprint(got), text) {
+			d.Errorf("the status is %v, want %q", got, text)
+		}
+	}
+	if texts == nil && len(got) > 0 {
+		d.Errorf("the status is %v, want no problem", got)
+	}
+}
+
+// stopAt reads records, and stores the offset of the last one, as a task that is killed does.
+func stopAt(b *sdktest.Bench, count int) []sdk.Record {
+	s := b.Open()
+	defer s.Close()
+	records := s.Read(count)[:count]
+	b.Store(&records[count-1])
+	return records
+}
+
+func changedFilters(d *database) {
+	d.insert("a", "{_id: 1}")
+	d.insert("keep", "{_id: 2}, {_id: 3}")
+	d.insert("noisy", "{_id: 4}")
+	d.run(`{create: "view", viewOn: "keep", pipeline: []}`)
+	b := d.debezium("collection.include.list=filters.keep,filters.noisy")
+	d.expect(stopAt(b, 1), "r2")
+	b.Config["collection.include.list"] = "filters.a,filters.keep,filters.noisy" // the copy has passed the new name
+	d.expect(catchUp(b), "r3 r4 r1")
+	d.expectStatus(b)
+
+	d.insert("noisy", "{_id: 5}")
+	d.expect(stopAt(b, 1), "c5")
+	d.run(`{delete: "keep", deletes: [{q: {_id: 2}, limit: 1}]}`)
+	b.Config["collection.include.list"] = "filters.keep,filters.view,filters.later" // removes the event of the token
+	d.expect(catchUp(b), "d2 tombstone")
+	d.expectStatus(b, "filters.view is not captured", "filters.later is not captured")
+
+	d.insert("later", "{_id: 6}")
+	d.expect(catchUp(b), "c6")
+	b.Config["collection.include.list"] = "filters.keep,filters.noisy,filters.later"
+	d.expect(catchUp(b), "r4 r5")
+	d.expectStatus(b, "filters.noisy was outside the connector's filter")
+
+	// An offset without a ledger, such as Debezium's, causes no copy.
+	delete(b.Offsets[`{"server_id":"db"}`], "collections")
+	b.Config["cursor.pipeline"] = `[{$match: {operationType: "insert"}}]`
+	d.expect(catchUp(b), "")
+	delete(b.Config, "cursor.pipeline")
+	d.expect(catchUp(b), "")
+	d.expectStatus(b, "filters.keep was copied with another query or pipeline")
+}
+
+func renames(d *database) {
+	rename := func(from, to string) {
+		d.in("admin").run(`{renameCollection: "renames.%s", to: "renames.%s", dropTarget: true}`, from, to)
+	}
+	d.insert("c1", "{_id: 1}")
+	d.insert("x", "{_id: 2}")
+	d.insert("y", "{_id: 3}")
+	b, bare := d.debezium(`collection.include.list=renames.c\d`), d.debezium(`collection.include.list=renames.c\d`, "snapshot.mode=no_data")
+	d.expect(append(catchUp(b), catchUp(bare)...), "r1")
+	rename("x", "c2")
+	d.expect(catchUp(b), "r2")
+	d.expectStatus(b)
+	d.expect(catchUp(bare), "")
+	d.expectStatus(bare, "renames.c2 was renamed from renames.x")
+
+	s := b.Open()
+	rename("y", "c1")
+	rename("c2", "z")
+	records, err := drain(s)
+	s.Close()
+	if d.expect(records, "r3"); err != nil {
+		d.Fatal(err)
+	}
+	d.expect(catchUp(b), "")
+	d.expectStatus(b, "renames.c1 was replaced by renames.y", "renames.c2 was renamed to renames.z")
+}
+
+// transactions delivers a transaction that is open during the copy when it commits, also across a restart
+// in its middle, and never one that aborts.
+func transactions(d *database) {
+	d.insert("c", "{_id: 1}")
+	b := d.debezium()
+	commit := d.transaction(true, d.parse(`{insert: "c", documents: [{_id: 2}, {_id: 3}, {_id: 4}]}`))
+	abort := d.transaction(false, d.parse(`{insert: "c", documents: [{_id: 5}]}`))
+	d.expect(catchUp(b), "r1")
+	commit()
+	abort()
+	d.expect(stopAt(b, 2), "c2 c3")
+	b.Config["cursor.pipeline"] = `[{$match: {"documentKey._id": {$ne: 3}}}]`
+	d.expect(catchUp(b), "c4")
+}
+
+// TestHistory moves connectors to servers whose history differs from the one that they have read.
+func TestHistory(t *testing.T) {
+	peer.Heavy(t)
+	server := sdktest.MongoDB(t, "--replSet", "rs")
+	d := connect(t, replicaSet(t, server), "shop")
+	d.insert("c", "{_id: 1}")
+	moved, killed, ahead := d.debezium(), d.debezium(), d.debezium()
+	s := ahead.Open()
+	s.Wait() // stores the token
+	s.Close()
+	d.expect(append(catchUp(moved), catchUp(killed)...), "r1 r1")
+
+	// The copy has a change that is older than the token of the idle connector.
+	twin := server.Copy(t)
+	twin.Start()
+	direct := connect(t, "mongodb://"+address(twin)+"/?directConnection=true", "admin")
+	wait.For(t, waitTimeout, func() error {
+		_, err := direct.conn.Run(t.Context(), "admin", d.parse(fmt.Sprintf(`{replSetReconfig: {_id: "rs", version: 9, protocolVersion: 1, members: [{_id: 0, host: %q}]}, force: true}`, address(twin))))
+		return err
+	})
+	other := connect(t, "mongodb://"+address(twin)+"/?replicaSet=rs", "shop")
+	written := other.run(`{insert: "c", documents: [{_id: 2}]}`).Get("operationTime").Int()
+	d = connect(t, d.uri, "shop")
+	const key = `{"server_id":"db"}`
+	wait.True(t, waitTimeout, "a later token", func() bool {
+		d.in("elsewhere").insert("c", "{}")
+		moved.Config["heartbeat.interval.ms"] = "1"
+		stopAt(moved, 1) // a heartbeat has the token of the idle stream
+		return moved.Offsets[key]["sec"].(int64) > written>>32
+	})
+	moved.Config["mongodb.connection.string"], moved.Config["heartbeat.interval.ms"] = other.uri, "0"
+	d.expect(catchUp(moved), "c2")
+	d.expectStatus(moved)
+
+	// One connector has read the lost change in its stream, and one in its copy. The third was killed
+	// before it stored the offset of that change. The fourth has copied it ahead of its stream.
+	streamed, copied := d.debezium(), d.debezium()
+	d.expect(catchUp(streamed), "r1")
+	before := killed.Offsets[key]
+	d.insert("c", "{_id: 3}")
+	for range 2 { // the same history delivers the change again
+		d.expect(catchUp(killed), "c3")
+		killed.Offsets[key] = before
+	}
+	d.expect(append(catchUp(streamed), catchUp(copied)...), "c3 r1 r3")
+	s = ahead.Open()
+	records, err := conntest.Poll(s)
+	conntest.Check(t, err)
+	s.Close()
+	d.expect(records, "r1 r3")
+	for _, b := range []*sdktest.Bench{streamed, copied, killed, ahead} {
+		b.Config["mongodb.connection.string"] = other.uri
+		_, err := b.TryOpen()
+		d.expectError(err, "restored from an older copy")
+		b.Config["snapshot.mode"] = "when_needed"
+		d.expect(catchUp(b), "r1 r2")
+		d.expect(catchUp(b), "")
+		d.expectStatus(b, "restored from an older copy")
+	}
+}

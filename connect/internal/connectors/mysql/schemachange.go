@@ -1,0 +1,192 @@
+package mysql
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/connect/internal/connectors/mysql/binlog"
+	"github.com/moldau/moldau/connect/internal/connectors/mysql/ddl"
+	"github.com/moldau/moldau/connect/sdk"
+)
+
+// statement applies a statement to the history, and emits its events.
+func (s *source) statement(q query) error {
+	steps := ddl.Parse(q.text, q.session)
+	before, existed := map[ddl.Name]*ddl.Table{}, map[ddl.Name]bool{}
+	for i := range steps {
+		before[steps[i].Name], existed[steps[i].Name] = s.history.lookup(steps[i].Name)
+	}
+	for i := range steps {
+		step := &steps[i]
+		switch step.Op {
+		case ddl.Write:
+			if s.filter.captures(step.Name) && existed[step.Name] && !s.log.transaction.ignored {
+				return s.reject(s.topic(step.Name), fmt.Errorf("a change to %s was logged as a statement and not as rows: set binlog_format=ROW for all sessions, skip the statement with errors.tolerance=all, and take an incremental snapshot of the table", step.Name))
+			}
+			s.indirectWrite(step.Name)
+			continue
+		case ddl.Truncate:
+			s.truncate(step.Name)
+			continue
+		case ddl.Drop:
+			s.drop(step.Name)
+		case ddl.Rename:
+			s.rename(step, before[step.Name])
+		default:
+			s.define(step)
+		}
+		if step.MovesRows {
+			s.rowsMoved(step, q.text)
+		}
+		if renamed := i+1 < len(steps) && step.Op == ddl.Alter; !renamed { // the Rename reports both steps
+			s.announceStep(step, q.text)
+		}
+	}
+	return nil
+}
+
+// indirectWrite handles a write to an object that is not captured, which was logged as a statement. Only
+// a user with further privileges can find out which tables it changes, so the source suspects those of
+// the same database. It reports each database once.
+func (s *source) indirectWrite(target ddl.Name) {
+	if s.log.transaction.ignored || slices.Contains(s.log.suspected, target.Database) {
+		return
+	}
+	for name := range s.history.entries { //det:ok the result is a disjunction
+		if name.Database == target.Database && name.Table != "" && s.filter.captures(name) {
+			s.log.suspected = append(s.log.suspected, target.Database)
+			s.coverage.Gap(fmt.Sprintf("a session without binlog_format=ROW has used %s, which may have changed the tables of %s as a view, as a function or through a trigger", target, target.Database), false)
+			return
+		}
+	}
+}
+
+// rowsMoved handles a statement that adds or removes rows without row events.
+func (s *source) rowsMoved(step *ddl.Step, statement string) {
+	for _, name := range [...]ddl.Name{step.Name, step.Exchanged} {
+		if name.Table == "" || !s.filter.captures(name) {
+			continue
+		}
+		s.Logger.Warn("a statement adds or removes rows without events", "table", name.String(), "statement", statement)
+		s.incremental.invalidate(name)
+		if !step.DropsPartition {
+			s.coverage.Repair(name.String(), "was changed by an ALTER TABLE that logs no rows", s.snapshots(name))
+		} else if !s.skipped['t'] { // otherwise the user does not want bulk deletes
+			s.coverage.Gap("table "+name.String()+" lost a partition", true)
+		}
+	}
+}
+
+// tracks reports whether the history follows an object. It also follows the other tables of a
+// database that has captured tables, because online schema change tools rename them.
+func (s *source) tracks(name ddl.Name) bool {
+	if s.wants(name) || s.history.entries[name] != nil {
+		return true
+	}
+	for other := range s.history.entries { //det:ok the result is a disjunction
+		if other.Database == name.Database && other.Table != "" && name.Table != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// record adds a version at the current statement.
+func (s *source) record(name ddl.Name, t *ddl.Table, dropped bool) {
+	l := &s.log
+	at := binlog.Position{File: l.event.File, Pos: l.event.End}
+	if g := l.transaction.gtid; g.Source != "" {
+		at.GTIDs = binlog.Set{}
+		at.GTIDs.Add(g)
+	}
+	s.history.add(name, version{From: positionFields(at), Table: t, Dropped: dropped})
+	delete(l.tables, name)
+	delete(s.surveyed.cascades, name)
+	s.incremental.invalidate(name)
+}
+
+// define applies a Create or an Alter.
+func (s *source) define(step *ddl.Step) {
+	old, exists := s.history.lookup(step.Name)
+	switch {
+	case step.Op == ddl.Alter && !exists && !s.wants(step.Name), !s.tracks(step.Name), step.IfNotExists && exists:
+		return
+	case step.IfNotExists && !s.filter.captures(step.Name): // the table may exist without being tracked
+		return
+	case step.From != ddl.Name{}:
+		old, _ = s.history.lookup(step.From)
+	}
+	database, _ := s.history.lookup(ddl.Name{Database: step.Name.Database})
+	t, err := step.Apply(old, database)
+	if err != nil && s.wants(step.Name) {
+		s.Logger.Info("cannot follow a statement, so the definition will be taken from the catalog", "table", step.Name.String(), "error", err)
+	}
+	previous, _ := s.history.lookup(step.Name)
+	s.record(step.Name, t, false)
+	switch name := step.Name; {
+	case name.Table == "" || !s.filter.captures(name) || toolTable.MatchString(name.Table):
+	case step.Op == ddl.Create && (s.coverage.Rejoin(name.String()) || previous != nil):
+		s.coverage.Gap("table "+name.String()+" was dropped and created again", true)
+	case previous != nil && t != nil:
+		s.checkAltered(name, previous, t)
+	}
+}
+
+// toolTable matches the tables that gh-ost and pt-online-schema-change create while they alter a table.
+var toolTable = regexp.MustCompile(`^_+(.+)_(gho|new|ghc|del|old)$`)
+
+func (s *source) drop(name ddl.Name) {
+	names := []ddl.Name{name}
+	if name.Table == "" {
+		names = slices.DeleteFunc(s.history.names(), func(n ddl.Name) bool { return n.Database != name.Database })
+	}
+	for _, name := range names {
+		if _, exists := s.history.lookup(name); exists {
+			s.record(name, nil, true)
+			if name.Table != "" && s.filter.captures(name) && !toolTable.MatchString(name.Table) {
+				s.coverage.Leave(name.String())
+			}
+		}
+	}
+}
+
+// rename moves a definition. replaced is the definition that the new name had before the statement, or
+// nil. The topic of the new name needs the table's rows, unless a tool has copied them from the table
+// that it replaces.
+func (s *source) rename(step *ddl.Step, replaced *ddl.Table) {
+	name := step.Name
+	t, _ := s.history.lookup(step.From)
+	if s.drop(step.From); s.tracks(name) {
+		s.record(name, t, false)
+	}
+	copied := toolTable.FindStringSubmatch(step.From.Table)
+	switch {
+	case !s.filter.captures(name), toolTable.MatchString(name.Table) && s.filter.captures(step.From):
+	case copied != nil && strings.TrimLeft(name.Table, "_") == copied[1] && (copied[2] == "gho" || copied[2] == "new") && s.coverage.Rejoin(name.String()):
+		s.Logger.Warn("an online schema change has replaced a table: send a snapshot signal if it has changed the rows", "table", name.String())
+		if replaced != nil && t != nil {
+			s.checkAltered(name, replaced, t)
+		}
+	default:
+		s.join(name, "was replaced by a rename")
+	}
+}
+
+func (s *source) truncate(name ddl.Name) {
+	if !s.filter.captures(name) || s.log.transaction.ignored {
+		return
+	}
+	s.incremental.invalidate(name)
+	if s.skipped['t'] {
+		s.Skip(sdk.Record{Topic: s.topic(name)}, "skipped.operations contains t (truncate)")
+		return
+	}
+	t, _ := s.history.lookup(name)
+	if t == nil {
+		t = &ddl.Table{}
+	}
+	r := s.newRelation(name, t)
+	s.log.out = append(s.log.out, s.event(r, "t", tuple{}, tuple{}, s.logOrigin(r.database, r.table)))
+}

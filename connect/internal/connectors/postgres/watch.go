@@ -1,0 +1,210 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moldau/moldau/connect/internal/connectors/internal/debezium"
+)
+
+// The interval between surveys is a multiple of their duration, which limits the load that they put
+// on a database with many tables.
+const (
+	watchIntervalMin = time.Second
+	watchIntervalMax = time.Minute
+	watchFactor      = 50
+)
+
+// watch surveys the database while the connector streams. It updates the publications, and reacts
+// to the DDL that the WAL does not report.
+func (s *source) watch(ctx context.Context) error {
+	began := s.Now()
+	l, err := s.surveyBriefly(ctx)
+	if code := errorCode(err); code == "XX000" || code == "42P01" || code == "55P03" { // a table was dropped during the query, or is locked
+		s.Retrying(classify(err))
+		s.nextWatch = s.Now().Add(watchIntervalMin)
+		return nil
+	} else if err != nil {
+		return err
+	}
+	s.nextWatch = s.Now().Add(min(max(watchFactor*s.Now().Sub(began), watchIntervalMin), watchIntervalMax))
+	if l.publication == nil {
+		return fmt.Errorf("the publication %s was dropped, so changes are missing", s.Config.Text("publication.name"))
+	}
+	s.layout = l
+	if err := s.publish(ctx); errors.Is(err, errBusy) {
+		s.Retrying(err)
+	} else if err != nil {
+		return err
+	}
+	s.report(s.inspect())
+	s.compare(ctx)
+	return nil
+}
+
+// surveyBriefly is like survey, but does not wait for locks. Listing the tables of a publication
+// locks them, and a long ALTER TABLE must not stall the changes of other tables.
+func (s *source) surveyBriefly(ctx context.Context) (*layout, error) {
+	if _, err := query(ctx, s.queries, "SET lock_timeout = '100ms'"); err != nil {
+		return nil, err
+	}
+	l, err := survey(ctx, s.queries, s.Config, &s.filter)
+	if _, failed := query(ctx, s.queries, "SET lock_timeout = 0"); failed != nil {
+		return nil, failed
+	}
+	return l, err
+}
+
+// report shows the findings of a running task in its status or in the log.
+func (s *source) report(f debezium.Findings) {
+	for _, p := range f.Warnings {
+		s.warn("%s", p.Text)
+	}
+	s.coverage.Report(append(f.Status, s.omitted...))
+}
+
+// compare compares s.layout with the inventory. It queues a snapshot for the rows that the stream
+// does not contain, and it reports the changes that events cannot express.
+func (s *source) compare(ctx context.Context) {
+	v := &s.inventory
+	before, newest, publication, keys := v.Tables, v.Newest, v.Publication, v.Keys
+	v.reset(s.layout)
+	defer clear(v.ignored)
+	if publication != 0 && publication != v.Publication {
+		s.repairAll("the publication " + s.Config.Text("publication.name") + " was replaced, or its operations were changed")
+		for _, old := range before { //det:ok entries are independent
+			old.Listing = 0
+		}
+	}
+	for _, oid := range slices.Sorted(maps.Keys(before)) {
+		if now := v.Tables[oid]; now == nil || now.Name != before[oid].Name {
+			s.Logger.Warn("a table was dropped, renamed or excluded, and its topic retains its rows", "table", before[oid].Name)
+			s.coverage.Leave(before[oid].Name)
+		}
+	}
+	for _, t := range s.layout.captured {
+		old, now := before[t.OID], v.Tables[t.OID]
+		if now == nil { // not published
+			continue
+		}
+		created, returned, complete := t.OID > newest, s.coverage.Rejoin(t.full()), true
+		switch {
+		case old == nil && created && !t.Direct && !t.InsertsOnly && t.Kind != "p" && !v.ignored[t.OID]:
+			v.streamed[t.OID] = true
+		case old == nil && !created && !takesSnapshots(s.Config):
+			complete = false
+		case old != nil && now.Selection != 0 && old.Selection != now.Selection && old.Listing != now.Listing: // renaming a column changes only the selection
+			s.coverage.Repair(t.full(), "has a new row filter or column list in the publication", true)
+		case old == nil, returned, old.Name != now.Name, old.Selection != now.Selection:
+			s.incremental.Add(debezium.Job{Table: t.full()})
+		default:
+			s.compareCapture(t, old, now, keys && !slices.Equal(old.Key, now.Key))
+			s.compareTable(ctx, t, old, now)
+		}
+		if returned {
+			now.Since = s.layout.WALEnd
+			now.Required = nil // the topic's last schema is not known, and an optional field is compatible with any
+			s.coverage.Gap("table "+t.full()+" was replaced, or was not captured for a while", complete)
+		}
+	}
+}
+
+// compareCapture handles the changes to what the connector captures of a table.
+func (s *source) compareCapture(t *table, old, now *entry, rekeyed bool) {
+	snapshots := takesSnapshots(s.Config)
+	switch {
+	case old.InsertsOnly && !now.InsertsOnly:
+		s.coverage.Repair(t.full(), "had no replica identity for a while", true)
+	case old.Listing != 0 && now.Listing != 0 && old.Listing != now.Listing:
+		s.coverage.Repair(t.full(), "was not in the publication for a while", snapshots)
+	case rekeyed && now.Key == nil: // a snapshot would only duplicate the rows
+		s.coverage.Gap("table "+t.full()+" no longer has a record key", true)
+	case rekeyed:
+		s.coverage.Repair(t.full(), "has the new record key ("+strings.Join(now.Key, ", ")+")", snapshots)
+	case now.Key != nil && old.KeyTypes != 0 && old.KeyTypes != now.KeyTypes && !maps.Equal(old.Storage, now.Storage):
+		s.coverage.Repair(t.full(), "has a new type in its record key", snapshots)
+	case now.reattached(old):
+		s.coverage.Repair(t.full(), "lacked a partition for a while", snapshots && now.Key != nil)
+	case snapshots && slices.ContainsFunc(t.Columns, func(a attribute) bool {
+		return slices.Contains(old.Hidden, hashOf(a.Name)) && !slices.Contains(now.Hidden, hashOf(a.Name))
+	}):
+		s.incremental.Add(debezium.Job{Table: t.full()})
+	}
+}
+
+// repairAll records a gap in all tables, and queues their snapshots.
+func (s *source) repairAll(cause string) {
+	if takesSnapshots(s.Config) {
+		for _, t := range s.layout.captured {
+			s.incremental.Add(debezium.Job{Table: t.full()})
+		}
+	}
+	s.coverage.Gap(cause, takesSnapshots(s.Config))
+}
+
+// missed handles changes to a table under a name that is not captured. If the table has since been
+// renamed to a captured name, the stream does not have all of its rows. If it had a captured name
+// before, it may have that name again before a survey sees the other name.
+func (s *source) missed(oid uint32) {
+	v := &s.inventory
+	if e, began := v.Tables[oid], s.log.decodeState.beginLSN; e != nil && (began == 0 || began >= e.Since) {
+		s.coverage.Leave(e.Name)
+		s.nextWatch = time.Time{}
+	} else if t := s.layout.byOID[oid]; t != nil && v.streamed[oid] {
+		delete(v.streamed, oid)
+		s.incremental.Add(debezium.Job{Table: t.full()})
+	} else if oid > v.Newest {
+		v.ignored[oid] = true
+	}
+}
+
+// replaced handles changes to a table that has since lost its name. It returns the captured table that
+// has the name now, or nil. That table's rows must follow the changes, even if a snapshot has preceded them.
+func (s *source) replaced(full string, oid uint32) *table {
+	i := slices.IndexFunc(s.layout.captured, func(t *table) bool { return t.full() == full && t.OID != oid })
+	if i < 0 {
+		return nil
+	}
+	if takesSnapshots(s.Config) && !s.incremental.Awaits(full) {
+		s.incremental.Add(debezium.Job{Table: full})
+	}
+	return s.layout.captured[i]
+}
+
+func (s *source) compareTable(ctx context.Context, t *table, old, now *entry) {
+	var attached []string
+	var rewritten []uint32
+	for _, oid := range slices.Sorted(maps.Keys(now.Storage)) {
+		if storage, ok := old.Storage[oid]; !ok {
+			attached = append(attached, fmt.Sprint(oid))
+		} else if storage != now.Storage[oid] {
+			rewritten = append(rewritten, oid)
+		}
+	}
+	if attached != nil {
+		s.incremental.Add(debezium.Job{Table: t.full(), Filter: partitionFilter(attached)})
+	}
+	if len(now.Storage)-len(attached) < len(old.Storage) {
+		s.Logger.Warn("a partition was detached or dropped, and PostgreSQL reports no deletes for its rows: delete them in the consumers", "table", t.full())
+		if !s.skipped["t"] { // otherwise the user does not want bulk deletes
+			s.coverage.Gap("table "+t.full()+" lost a partition", true)
+		}
+	}
+	switch {
+	case old.relabeled(t):
+		s.refresh(t, now, "has an enum value with a new name")
+	case rewritten != nil && old.Shape != now.Shape:
+		s.refresh(t, now, "was rewritten with other columns or types")
+	case slices.ContainsFunc(rewritten, func(oid uint32) bool { return s.altered(ctx, s.layout.byOID[oid]) }):
+		s.coverage.Repair(t.full(), "was rewritten by ALTER TABLE, as by ALTER COLUMN … USING or by SET UNLOGGED and SET LOGGED", takesSnapshots(s.Config) && now.Key != nil)
+	case old.Shape != now.Shape:
+		s.Logger.Warn("the columns of a table have changed, and PostgreSQL reports no updates for the existing rows: send a snapshot signal if consumers need their new values", "table", t.full())
+	case rewritten != nil:
+		s.Logger.Warn("a table or partition was rewritten or truncated, and PostgreSQL reports no changes for its rows: send a snapshot signal if their values have changed", "table", t.full())
+	}
+}
