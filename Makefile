@@ -10,7 +10,7 @@ PACKAGES := ./... ./bench/... ./tests/...
 AREAS := $(shell awk '/^[a-z]/ { print $$1 }' .ci/suites)
 TARGETS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 # The packages that have files with the build tag "explore".
-EXPLORED := ./internal/simhook/guard ./broker/partition/replica ./sim/explore
+EXPLORED := ./internal/simhook/guard ./broker/partition/replica ./sim/internal/explore
 # The variables that name the directories of other projects' test suites.
 OUTSIDE := KAFKA_TESTS KSQL_TESTS KARAPACE_SOURCE KAFKA_REST_OPENAPI DEBEZIUM_EXAMPLES STRIMZI_EXAMPLES
 # The commit of the latest release. The upgrade tests define it.
@@ -197,7 +197,7 @@ sim-ci: bin/sim ## 600 seeds spread over all scenarios; without ENGINE, also a f
 	@bin/sim ci $(SIM)
 
 sim-race: ## one seed of each scenario without third-party libraries, with the race detector (needs a C compiler)
-	CGO_ENABLED=1 go test -race -timeout 40m -run '^TestSeeds$$' ./sim/scenario -args -seeds 1 -duration 5s
+	CGO_ENABLED=1 go test -race -timeout 40m -run '^TestSeeds$$' ./sim/internal/scenario -args -seeds 1 -duration 5s
 
 sim-determinism: bin/sim ## check that seeds repeat exactly, on both engines
 	@bin/sim determinism -scenario all $(SIM)

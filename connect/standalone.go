@@ -12,7 +12,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/distributed"
-	"github.com/moldau/moldau/connect/journal"
+	"github.com/moldau/moldau/connect/internal/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/client/kafkaclient/drill"

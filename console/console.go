@@ -15,10 +15,10 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/console/api"
+	"github.com/moldau/moldau/console/internal/signin"
 	"github.com/moldau/moldau/console/internal/usage"
-	"github.com/moldau/moldau/console/signin"
+	"github.com/moldau/moldau/console/internal/web"
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/console/web"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde"
 )

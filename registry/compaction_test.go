@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/registry/store"
+	"github.com/moldau/moldau/registry/internal/store"
 )
 
 // While one registry is not reading, another permanently deletes a subject and registers a new

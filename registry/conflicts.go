@@ -3,7 +3,7 @@ package registry
 import (
 	"context"
 
-	"github.com/moldau/moldau/registry/store"
+	"github.com/moldau/moldau/registry/internal/store"
 )
 
 // repairConflicts rewrites the valid record as soon as this instance reads a conflicting one,

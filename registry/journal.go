@@ -10,7 +10,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/internal/service"
-	"github.com/moldau/moldau/registry/store"
+	"github.com/moldau/moldau/registry/internal/store"
 )
 
 // retryBackoff is the delay before a failed request is retried.

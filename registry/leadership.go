@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/internal/service"
-	"github.com/moldau/moldau/registry/store"
+	"github.com/moldau/moldau/registry/internal/store"
 )
 
 // electionTimeout is how long a request waits for a leader to be elected.

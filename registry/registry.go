@@ -17,9 +17,9 @@ import (
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/internal/service"
-	"github.com/moldau/moldau/registry/api"
 	"github.com/moldau/moldau/registry/compat"
-	"github.com/moldau/moldau/registry/store"
+	"github.com/moldau/moldau/registry/internal/api"
+	"github.com/moldau/moldau/registry/internal/store"
 )
 
 // bodyBytesMax is the maximum size of a request body. It fits the largest schema, including its

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
-	"github.com/moldau/moldau/registry/store"
+	"github.com/moldau/moldau/registry/internal/store"
 )
 
 const (

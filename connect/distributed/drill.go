@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/connect/herder"
-	"github.com/moldau/moldau/connect/journal"
+	"github.com/moldau/moldau/connect/internal/herder"
+	"github.com/moldau/moldau/connect/internal/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/client/kafkaclient/drill"

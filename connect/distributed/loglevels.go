@@ -1,7 +1,7 @@
 package distributed
 
 import (
-	"github.com/moldau/moldau/connect/herder"
+	"github.com/moldau/moldau/connect/internal/herder"
 	"github.com/moldau/moldau/connect/internal/loglevel"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/moldau/moldau/connect/journal"
+	"github.com/moldau/moldau/connect/internal/journal"
 	"github.com/moldau/moldau/connect/sdk"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/convert"
+	"github.com/moldau/moldau/connect/internal/transform"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/connect/transform"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/java/regex"
 )

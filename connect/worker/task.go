@@ -10,8 +10,8 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/convert"
+	"github.com/moldau/moldau/connect/internal/transform"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/connect/transform"
 	"github.com/moldau/moldau/internal/base/longlock"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/connect/journal"
+	"github.com/moldau/moldau/connect/internal/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/internal/base/profilelabel"

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/console/internal/cells"
-	"github.com/moldau/moldau/console/recordfile"
+	"github.com/moldau/moldau/console/internal/recordfile"
 	"github.com/moldau/moldau/console/records"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/console/offsets"
+	"github.com/moldau/moldau/console/internal/offsets"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/client/admin"

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/moldau/moldau/console/recordfile"
+	"github.com/moldau/moldau/console/internal/recordfile"
 	"github.com/moldau/moldau/internal/schema/tree"
 )
 

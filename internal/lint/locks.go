@@ -10,7 +10,7 @@ import (
 
 // lockCheckExempt lists the packages that may hold a mutex across a blocking call. None of their
 // code runs inside a broker or in simulated time.
-var lockCheckExempt = []string{"cmd", "internal/client/admin", "internal/client/clikit", "tests", "tools", "bench", "sim/engine", "sim/explore", "sim/host", "sim/internal/mutant", "sim/selftest", "streams"}
+var lockCheckExempt = []string{"cmd", "internal/client/admin", "internal/client/clikit", "tests", "tools", "bench", "sim/internal/engine", "sim/internal/explore", "sim/host", "sim/internal/mutant", "sim/internal/selftest", "streams"}
 
 // Locks finds blocking operations that run while a sync.Mutex, RWMutex or Once is held. These are
 // calls to the clock, network or disk interfaces, and channel receives. They block every other user

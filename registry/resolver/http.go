@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
-	"github.com/moldau/moldau/registry/store"
+	"github.com/moldau/moldau/registry/internal/store"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
-	"github.com/moldau/moldau/registry/store"
+	"github.com/moldau/moldau/registry/internal/store"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
 )

@@ -19,7 +19,7 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // exitBroken is the exit status of a broken run.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/internal/simhook/simcore"
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // parse reads the parameters. Its errors list the valid values.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
 )
 
 // guestPackage is the main package of the guest.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/sim/internal/replay"
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 func TestBlindSearchEvaluatesRuns(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/moldau/moldau/sim/engine"
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // Continuous integration spreads its seeds over all scenarios on the default engine and repeats
@@ -45,7 +45,7 @@ func runCI(ctx context.Context, o *options, out io.Writer) (int, error) {
 	}
 	var again []job
 	for _, j := range jobs[:min(ciWasmSeeds, len(jobs))] {
-		j.again = false // sim/selftest tests the determinism of this engine
+		j.again = false // sim/internal/selftest tests the determinism of this engine
 		again = append(again, j)
 	}
 	return runOn(ctx, o, engine.Wasm.String(), again, out)

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/sim/internal/inventory"
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/internal/search"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 // compareBudgetDefault is the CPU time of each compared sweep.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/moldau/moldau/sim/engine"
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // The core guest omits the scenarios with libraries, so that its first build is shorter. The two

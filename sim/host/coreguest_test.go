@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/sim/engine"
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // TestCoreGuestOmitsLibraries protects the time of the first `make sim`.
@@ -19,7 +19,7 @@ func TestCoreGuestOmitsLibraries(t *testing.T) {
 	}
 	for _, library := range []string{"franz-go/pkg/kgo", "aws-sdk-go", "wazero", "moldau/moldau/internal/service"} {
 		if strings.Contains(string(packages), library) {
-			t.Errorf("the core guest imports %s: list the scenario in sim/scenario/libraries.go", library)
+			t.Errorf("the core guest imports %s: list the scenario in sim/internal/scenario/libraries.go", library)
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
 )
 
 // TestHundredsOfCrashes crashes hundreds of processes in one guest, under load and at random calls,

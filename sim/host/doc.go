@@ -1,4 +1,4 @@
-// Command host runs the simulator. It builds the guest (sim/guest) for an engine (sim/engine) and
+// Command host runs the simulator. It builds the guest (sim/guest) for an engine (sim/internal/engine) and
 // runs it once per seed and scenario. It checks the history of each run with package
 // linearizability, and saves the files that are needed to read and replay a failure.
 //

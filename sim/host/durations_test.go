@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 func TestSweepsGiveEveryScenarioSeveralDurations(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
 )
 
 // TestBadEndings checks that a guest that crashes, deadlocks, exhausts its memory or aborts is
@@ -20,7 +20,7 @@ func TestBadEndings(t *testing.T) {
 	}
 	kind, _, err := engine.Choose("")
 	must(t, err)
-	guest, err := engine.Build(t.Context(), engine.Config{Engine: kind, Package: "./sim/selftest", Dir: "../.."})
+	guest, err := engine.Build(t.Context(), engine.Config{Engine: kind, Package: "./sim/internal/selftest", Dir: "../.."})
 	must(t, err)
 	for _, c := range []struct{ scenario, message, stack string }{
 		{"panic", "panic: planted", "main.init.func"},

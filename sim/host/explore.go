@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/simhook/guard"
-	"github.com/moldau/moldau/sim/explore"
-	"github.com/moldau/moldau/sim/explore/transactions"
+	"github.com/moldau/moldau/sim/internal/explore"
+	"github.com/moldau/moldau/sim/internal/explore/transactions"
 	"github.com/moldau/moldau/sim/internal/pool"
 )
 

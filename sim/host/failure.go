@@ -16,7 +16,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
 	"github.com/moldau/moldau/sim/internal/timeline"
 	"github.com/moldau/moldau/sim/plant"
 )

@@ -16,8 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/internal/search"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 const (

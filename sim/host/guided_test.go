@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/internal/search"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 // A guided search saves what it has learned, and the next search continues with that.

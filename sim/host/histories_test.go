@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
 	"github.com/moldau/moldau/sim/plant"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 func must(t *testing.T, err error) {

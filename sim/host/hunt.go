@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
 )
 
 // huntName is the name of the file in -out that has one line for each run on one version of the

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/linearizability"
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // This file explains a single run to a user who does not know the simulator.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
 )
 
 // TestRunsDoNotDependOnAddresses compares two guests whose functions are linked in different orders. If

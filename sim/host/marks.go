@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/sim/internal/bounds"
 	"github.com/moldau/moldau/sim/internal/inventory"
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // reportMarks lists the marks in the source below root that no run hit.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/sim/internal/bounds"
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 func TestSweepListsUnreachedMarks(t *testing.T) {

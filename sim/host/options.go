@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 // Default budgets of one run. They are many times what a one-minute run needs.

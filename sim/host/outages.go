@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // outagesMin is the minimum number of outages for a meaningful p99.

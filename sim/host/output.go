@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/sim/internal/replay"
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // output is the parsed output of a guest.

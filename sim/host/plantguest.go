@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
 	"github.com/moldau/moldau/sim/plant"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 func TestListPlants(t *testing.T) {

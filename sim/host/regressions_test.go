@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 const storedDir = root + "/" + regressionsDir

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // rotation returns the scenarios among which a sweep spreads its seeds. Each appears as often as its

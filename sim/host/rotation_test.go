@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/sim/scenario"
+	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 func TestRotationSpreadsWeightsEvenly(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 // currentName returns the current name of a scenario. It returns an unknown name unchanged.

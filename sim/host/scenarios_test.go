@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
-	"github.com/moldau/moldau/sim/scenario"
 )
 
 func TestFormerNamesSelectScenarios(t *testing.T) {

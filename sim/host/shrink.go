@@ -15,7 +15,7 @@ import (
 	"unicode"
 
 	"github.com/moldau/moldau/linearizability"
-	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/internal/engine"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/internal/shrink"
 )

@@ -14,7 +14,7 @@ func services() []Plant {
 				{"registry/leadership.go", "leadership.current", "if o.isLeader && !active {", "if o.isLeader && !active && false {"},
 				{"registry/leadership.go", "leadership.setLeader", "true, elected.Member == self", "true, was || elected.Member == self"},
 				{"registry/membership.go", "leadership.newMember", "self.Leader = false\no.setLeader(nil, \"\")", "self.Leader = false"},
-				{"registry/api/versions.go", "call.register", "kept != nil && kept.ID == one.ID && kept.GUID == one.GUID && kept.Text == one.Text {\nreturn c.registration(kept, &candidate)", "kept != nil || one != nil {\nreturn c.registration(one, &candidate)"},
+				{"registry/internal/api/versions.go", "call.register", "kept != nil && kept.ID == one.ID && kept.GUID == one.GUID && kept.Text == one.Text {\nreturn c.registration(kept, &candidate)", "kept != nil || one != nil {\nreturn c.registration(one, &candidate)"},
 			},
 		},
 		{
@@ -22,7 +22,7 @@ func services() []Plant {
 			About: "a schema is acknowledged although its transaction was not committed, and it is not read back",
 			Edits: []Edit{
 				{"registry/writer.go", "writer.write", "err = errors.Join(err, w.client.EndTransaction(ctx, kgo.TransactionEndTry(err == nil)))", "_ = w.client.EndTransaction(ctx, kgo.TransactionEndTry(err == nil))"},
-				{"registry/api/versions.go", "call.register", "kept != nil && kept.ID == one.ID && kept.GUID == one.GUID && kept.Text == one.Text {\nreturn c.registration(kept, &candidate)", "kept != nil || one != nil {\nreturn c.registration(one, &candidate)"},
+				{"registry/internal/api/versions.go", "call.register", "kept != nil && kept.ID == one.ID && kept.GUID == one.GUID && kept.Text == one.Text {\nreturn c.registration(kept, &candidate)", "kept != nil || one != nil {\nreturn c.registration(one, &candidate)"},
 			},
 		},
 		{

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 const install = fileURLToPath(new URL('../../bin/.js/', import.meta.url));
 // Go's module archives treat a directory named vendor specially.
-const target = fileURLToPath(new URL('../../console/web/static/third-party/', import.meta.url));
+const target = fileURLToPath(new URL('../../console/internal/web/static/third-party/', import.meta.url));
 const read = (path) => readFileSync(path, 'utf8');
 
 for (const library of ['codemirror', 'marked', 'uplot']) {

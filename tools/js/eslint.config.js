@@ -7,7 +7,7 @@ const require = createRequire(new URL('../../bin/.js/', import.meta.url));
 const js = require('@eslint/js');
 const globals = require('globals');
 
-const browserFiles = ['console/web/static/**', 'sim/internal/timeline/*.js', '**/*.html/*.js'];
+const browserFiles = ['console/internal/web/static/**', 'sim/internal/timeline/*.js', '**/*.html/*.js'];
 
 // Extracts the inline scripts of an HTML file. Leading newlines preserve the line numbers.
 export const inlineScripts = {

@@ -14,7 +14,7 @@
 //
 // Two coordinators may run concurrently. The commit succeeds only for a cut that continues the
 // newest cut, which keeps the invariant of package catalog and makes deletion safe. Package
-// sim/explore/cuts has a model of these rules.
+// sim/internal/explore/cuts has a model of these rules.
 //
 // The coordinator also verifies restore points regularly (ADR 0079). Any broker reads them for the
 // restore of a topic (ADR 0077), and for the repair of its replicas (ADR 0082).

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/connect/herder"
+	"github.com/moldau/moldau/connect/internal/herder"
 	"github.com/moldau/moldau/connect/worker"
 )
 

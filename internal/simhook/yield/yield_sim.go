@@ -9,7 +9,7 @@ import _ "unsafe" // for go:linkname
 var Visit func()
 
 // Point lets the simulator's seeded scheduler choose the next goroutine. It needs the modified
-// runtime in sim/overlay.
+// runtime in sim/internal/overlay.
 func Point() {
 	point()
 	if Visit != nil {

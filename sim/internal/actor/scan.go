@@ -2,7 +2,7 @@ package actor
 
 import (
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // scanName is the client name of scans in the history.

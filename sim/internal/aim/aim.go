@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
-	"github.com/moldau/moldau/sim/fault"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/fault"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Set is a set of mechanisms.

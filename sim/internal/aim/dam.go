@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/sim/fault"
+	"github.com/moldau/moldau/sim/internal/fault"
 )
 
 // dam holds all messages of one kind while the cluster changes, and then delivers them in random

@@ -12,8 +12,8 @@ import (
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/net/simnet"
-	"github.com/moldau/moldau/sim/fault"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/fault"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

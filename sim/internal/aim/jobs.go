@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/simhook/yield"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // job identifies a background job by its kind and its data.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/simhook/yield"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 func TestPauseWaitsForAJobOnTheSameData(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/simhook/mark"
 	"github.com/moldau/moldau/internal/simhook/yield"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

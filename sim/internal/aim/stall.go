@@ -3,7 +3,7 @@ package aim
 import (
 	"time"
 
-	"github.com/moldau/moldau/sim/fault"
+	"github.com/moldau/moldau/sim/internal/fault"
 )
 
 // stallMax is the longest stall.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/sim/fault"
+	"github.com/moldau/moldau/sim/internal/fault"
 )
 
 // TransactionFaults returns the faults that hold the messages between transaction coordinators and

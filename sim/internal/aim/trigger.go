@@ -8,8 +8,8 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/internal/simhook/mark"
-	"github.com/moldau/moldau/sim/fault"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/fault"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // trigger injects a fault or moves a role just after an event or a rare state.

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/moldau/moldau/sim/records"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/records"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // The pace of clients. Four clients perform a few thousand operations per minute.

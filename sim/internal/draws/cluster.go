@@ -10,7 +10,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/net/simnet"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Shape is the layout of a cluster. Node IDs start at 1, and the first nodes are the voters.

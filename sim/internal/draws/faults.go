@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/invariant"
-	"github.com/moldau/moldau/sim/fault"
+	"github.com/moldau/moldau/sim/internal/fault"
 )
 
 // Faults returns the named faults, which must exist.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // SyncedTopics draws n topics with unlimited retention and durability sync.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/sim/internal/aim"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // planAim selects the mechanisms that aim faults, and adds their faults to the plan. A scenario

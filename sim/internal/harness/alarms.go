@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/disk/simfs"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // diskAlarms lists the events that ask an operator to repair a disk or a log.

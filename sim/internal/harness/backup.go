@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/drill"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/drill"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

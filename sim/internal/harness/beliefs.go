@@ -26,8 +26,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/snapshots"
 	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // filesEvery is the interval at which the files of the next node are compared with the truth.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/sim/fault"
+	"github.com/moldau/moldau/sim/internal/fault"
 )
 
 // changed applies fault options to a swarm. "none" removes all faults, "-name" removes one, "name"

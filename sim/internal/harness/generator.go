@@ -8,10 +8,10 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/fault"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Generator composes a plan from features. Each feature is a method that adds settings, clients, scripts

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // This file adds conditions under which a short fault leaves a follower behind: outside the ISR, or

@@ -12,8 +12,8 @@ import (
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/actor"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // PartitionKey identifies a partition by topic name, as disks and elections do.

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/transport"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/simhook/guard"
-	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/aim"
 	"github.com/moldau/moldau/sim/internal/bounds"
+	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/replay"
-	"github.com/moldau/moldau/sim/schedule"
+	"github.com/moldau/moldau/sim/internal/schedule"
 )
 
 // Changes holds the options of a run other than the seed, scenario and duration.

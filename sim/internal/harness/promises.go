@@ -2,7 +2,7 @@ package harness
 
 import (
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // promiseRecords announces to the checkers which records the history will contain. Without the

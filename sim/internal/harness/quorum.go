@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // leftDeadOneIn is the inverse probability that an eligible run leaves nodes dead when it heals.

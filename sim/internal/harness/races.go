@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // addRaces makes half of the transactional producers race with themselves.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // replaceReported acts as an operator when clients or followers report corrupt data in a partition

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/due"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/fault"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // This file has the phases without faults, in which the cluster must do all work that is due.

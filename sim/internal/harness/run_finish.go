@@ -8,8 +8,8 @@ import (
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/causes"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // This file has the phases in which the clients and the nodes stop.

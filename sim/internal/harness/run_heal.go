@@ -8,8 +8,8 @@ import (
 
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/fault"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/fault"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // This file has the phases in which the faults end and the clients must make progress.

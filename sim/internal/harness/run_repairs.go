@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

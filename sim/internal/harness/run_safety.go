@@ -5,7 +5,7 @@ import (
 
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/replay"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // This file has the ending that checks only safety. It costs little, because the clients stop with the faults.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/fault"
+	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/replay"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // This file has the phases in which the nodes start, the clients run and the faults are injected.

@@ -8,13 +8,13 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/replay"
+	"github.com/moldau/moldau/sim/internal/secrets"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/secrets"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // CoreTag is the build tag of the core guest, which omits the services and the client libraries.

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/schedule"
+	"github.com/moldau/moldau/sim/internal/schedule"
 )
 
 // setSchedule sets the goroutine scheduling policy for this run and writes it to the first line of

@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // This file adds a topic that changes constantly, and a client that reads from all brokers.

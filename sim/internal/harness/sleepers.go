@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // sleepers returns additional clients that work briefly and then stay idle for seconds. Each copies the

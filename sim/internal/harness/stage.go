@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/sim/internal/replay"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Spawn runs a second script with its own random stream. It returns a function that waits for that

@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Ending a transaction takes only milliseconds, so faults at random times rarely interrupt it.

@@ -3,7 +3,7 @@ package harness
 import (
 	"time"
 
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // This file has the steps of the scripts that run programs on their own hosts.

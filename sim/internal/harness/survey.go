@@ -14,10 +14,10 @@ import (
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/due"
-	"github.com/moldau/moldau/sim/records"
-	"github.com/moldau/moldau/sim/secrets"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/records"
+	"github.com/moldau/moldau/sim/internal/secrets"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // surveyor describes the cluster to the model of due work. One survey runs at a time.

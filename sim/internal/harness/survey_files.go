@@ -15,8 +15,8 @@ import (
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/sim/internal/due"
-	"github.com/moldau/moldau/sim/records"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/records"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // scannedSegment is the description of a segment file, which is valid until the file changes.

@@ -15,8 +15,8 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/due"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/moldau/moldau/sim/internal/records"
 	"github.com/moldau/moldau/sim/internal/trial"
-	"github.com/moldau/moldau/sim/records"
 )
 
 // This file decodes the objects of tiered logs. It shares no code with the broker.

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // attachTrials prepares the trial recoveries, and checks the events of the nodes. It is

@@ -11,7 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/service"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Client returns a client that ends with its process. It panics if the options are invalid.

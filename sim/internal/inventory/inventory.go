@@ -37,7 +37,7 @@ type Source struct {
 // Read reads the broker and the clients of the module in the directory root.
 func Read(root string) (*Source, error) {
 	s := &Source{}
-	for _, dir := range []string{"broker", "sim/internal/actor", "sim/workload"} {
+	for _, dir := range []string{"broker", "sim/internal/actor", "sim/internal/workload"} {
 		err := filepath.WalkDir(filepath.Join(root, dir), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -10,8 +10,8 @@ import (
 
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/sim/internal/records"
 	"github.com/moldau/moldau/sim/internal/trial"
-	"github.com/moldau/moldau/sim/records"
 )
 
 // stored is a batch in a segment file.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/storage/seglog"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // cachedBatches is the number of batches per producer whose retries a log must recognize.

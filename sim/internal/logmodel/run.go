@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/overlay"
 	"github.com/moldau/moldau/sim/internal/pool"
-	"github.com/moldau/moldau/sim/overlay"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/disk/object/simstore"
+	"github.com/moldau/moldau/sim/internal/records"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/records"
 )
 
 // errMissing means that the store does not have an object that a restore point needs.

@@ -9,8 +9,8 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/sim/secrets"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/secrets"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

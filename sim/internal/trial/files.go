@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // This file reads Kafka's file formats without the broker's code.

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // dirCopy is a copy of a log directory.

@@ -19,7 +19,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // The mean times between two trials at the same kind of moment.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // This file compares restore points with the history.

@@ -3,7 +3,7 @@ package truth
 import (
 	"testing"
 
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // savedLog returns a log with one batch from each of the epochs.

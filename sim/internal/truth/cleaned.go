@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // stored describes what a replica's segments hold of the path between two offsets.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // The topics of the coordinators.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // stepsPerCheck is the number of steps after which the derived state of a changed replica is

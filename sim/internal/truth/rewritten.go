@@ -4,7 +4,7 @@ import (
 	"hash/crc32"
 	"sort"
 
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // This file checks what the cleaner must preserve when it rewrites a batch.

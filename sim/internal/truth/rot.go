@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // This file describes corruption that the brokers must repair. It changes a replica's files, but must not

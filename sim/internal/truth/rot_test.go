@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // storedBatch returns the first batch that node.append appends, with the given leader epoch.

@@ -3,7 +3,7 @@ package truth
 import (
 	"errors"
 
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // sealedCodec is the codec of an encrypted batch.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // outcome is the state of a transaction, or the kind of a marker.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // node plays one replica of a partition with the ISR {1, 2}.

@@ -21,9 +21,9 @@ import (
 
 // webLicenses are the files in which tools/js/bundle lists the npm packages that the console embeds.
 var webLicenses = [...]string{
-	"console/web/static/third-party/codemirror.LICENSE.txt",
-	"console/web/static/third-party/marked.LICENSE.txt",
-	"console/web/static/third-party/uplot.LICENSE.txt",
+	"console/internal/web/static/third-party/codemirror.LICENSE.txt",
+	"console/internal/web/static/third-party/marked.LICENSE.txt",
+	"console/internal/web/static/third-party/uplot.LICENSE.txt",
 }
 
 // inventory describes a binary and its third-party components.

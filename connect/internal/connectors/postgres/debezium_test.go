@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect/convert"
+	"github.com/moldau/moldau/connect/internal/transform"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/connect/transform"
 )
 
 // TestMatchesDebezium checks that the same database and changes yield the same events and schemas as the

@@ -10,7 +10,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/sim/internal/actor"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // largeValueBytes exceeds the defaults of message.max.bytes and replica.fetch.max.bytes.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/sim/internal/actor"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 	"github.com/moldau/moldau/sim/rejections"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/sim/internal/actor"
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 const (

@@ -3,7 +3,7 @@ package unrecorded
 import (
 	"time"
 
-	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/internal/records"
 )
 
 // span is an interval of true time that contains an event on a broker.

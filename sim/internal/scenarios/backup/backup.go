@@ -9,10 +9,10 @@ import (
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/simnet"
-	"github.com/moldau/moldau/sim/drill"
 	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/drill"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Backups takes backups under faults, and restores them.

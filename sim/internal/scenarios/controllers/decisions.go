@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/ctlmodel"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // SecondCandidate requests a voter's vote twice in one term, with a restart in between.

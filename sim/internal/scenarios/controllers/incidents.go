@@ -5,8 +5,8 @@ import (
 
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // VoterLosesPower reproduces KAFKA-10527 and tests that a controller persists its term and vote.

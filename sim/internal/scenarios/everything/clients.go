@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/groups"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // This file has the features of the scenario everything that coordinate and restrict clients.

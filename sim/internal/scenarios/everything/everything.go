@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/objectstore"
 	"github.com/moldau/moldau/sim/internal/scenarios/security"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // Everything lets the seed combine the features of the other scenarios (ADR 0111).

@@ -12,8 +12,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/scenarios/objectstore"
 	"github.com/moldau/moldau/sim/internal/scenarios/security"
 	"github.com/moldau/moldau/sim/internal/scenarios/services"
-	"github.com/moldau/moldau/sim/sites"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/sites"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // This file has the features that run third-party libraries.

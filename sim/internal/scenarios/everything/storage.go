@@ -15,8 +15,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/scenarios/general"
 	"github.com/moldau/moldau/sim/internal/scenarios/objectstore"
 	"github.com/moldau/moldau/sim/internal/scenarios/storage"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // This file has the features of the scenario everything that store, copy and delete records.

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // CompactedTransactions combines transactions, compaction and groups under failovers, because bugs hide in their

@@ -7,8 +7,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
+	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/rejections"
-	"github.com/moldau/moldau/sim/workload"
 )
 
 // Blunders sends invalid requests, which no other client does.

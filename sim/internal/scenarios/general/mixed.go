@@ -3,11 +3,11 @@ package general
 import (
 	"time"
 
-	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/records"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/records"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // Mixed produces and consumes with random settings and all faults.

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // ReconfigureAndReassign makes an operator change everything that can be changed under load.

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // ConsumerGroups runs a group whose members all use the consumer protocol.

@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // GroupProtocols sends many requests of all group protocols, so that the audits of the coordinator see rare states.

@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // Queues uses all features of share groups. Most runs have no faults, so that clients can predict each

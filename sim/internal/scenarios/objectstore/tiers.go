@@ -9,8 +9,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
 	"github.com/moldau/moldau/sim/internal/scenarios/replication"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // AddStore gives the nodes an object store, and makes them write small objects quickly.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // IdempotentRetries makes producers retry across crashes and lost responses. Each batch must be

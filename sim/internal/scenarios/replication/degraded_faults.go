@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // This file has the faults of the scenario degraded-minority. They last until the final heal.

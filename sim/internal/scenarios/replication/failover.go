@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock/simclock"
-	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // RollingKills stops the nodes one at a time, each after the previous node is back.

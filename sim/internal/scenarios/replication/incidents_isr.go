@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // leadsBehind elects a node that has a stale high watermark. The high watermark stalls while a

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // LastStanding reproduces the case that motivated KIP-966.

@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // Times of SyncStalls.

@@ -20,8 +20,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/scenarios/groups"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
 	"github.com/moldau/moldau/sim/internal/scenarios/storage"
-	"github.com/moldau/moldau/sim/secrets"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/secrets"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Encrypted runs the plan of another scenario on encrypted nodes, while an operator changes the keys.

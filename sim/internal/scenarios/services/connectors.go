@@ -22,7 +22,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/hosted"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Connectors runs two Connect workers with a cluster. The sources emit counters, and the sinks

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/hosted"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // MirrorMakers runs two instances of the MirrorMaker 2 mode. Both aliases name one cluster, so that

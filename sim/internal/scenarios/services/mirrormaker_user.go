@@ -17,7 +17,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/sim/internal/hosted"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

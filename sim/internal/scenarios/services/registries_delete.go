@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // deleterSubjects is the number of subjects that the deleter works on at a time.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/net/transport"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // requestTrap pauses a service just before it sends a request of one API.

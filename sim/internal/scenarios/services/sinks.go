@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // externalSystem is the destination of one sink. It outlives the workers and numbers its writes, so

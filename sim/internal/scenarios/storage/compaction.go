@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // forgetting makes compacted topics with one replica delete tombstones, and sometimes old records.

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // beyondFaults silently destroy the only copy of durable data.

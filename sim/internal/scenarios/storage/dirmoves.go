@@ -13,8 +13,8 @@ import (
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
-	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/world"
+	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // baseOffsetBytes is the size of the first field of a batch.

@@ -1,0 +1,326 @@
+package api
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/moldau/moldau/connect/internal/herder"
+	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/connect/worker"
+)
+
+// taskID is the JSON form of a task ID.
+type taskID struct {
+	Connector string `json:"connector"`
+	Task      int    `json:"task"`
+}
+
+// info is the JSON form of a connector.
+type info struct {
+	Name   string            `json:"name"`
+	Config map[string]string `json:"config"`
+	Tasks  []taskID          `json:"tasks"`
+	Type   string            `json:"type"`
+}
+
+func (a *api) infoOf(c *herder.Connector) info {
+	out := info{Name: c.Name, Config: c.Config, Tasks: []taskID{}, Type: a.kind(c)}
+	if c.Target != worker.Stopped {
+		for i := range c.Tasks {
+			out.Tasks = append(out.Tasks, taskID{c.Name, i})
+		}
+	}
+	return out
+}
+
+func (a *api) kind(c *herder.Connector) string {
+	found, err := a.Herder.Worker.Connectors.Find(c.Config["connector.class"])
+	if err != nil {
+		return "unknown"
+	}
+	return string(found.Kind)
+}
+
+// stateInfo is the JSON form of the state of a connector or task.
+type stateInfo struct {
+	ID       *int         `json:"id,omitempty"`
+	State    worker.State `json:"state"`
+	WorkerID string       `json:"worker_id"`
+	Version  string       `json:"version,omitempty"`
+	Trace    *string      `json:"trace,omitempty"`
+}
+
+func stateInfoOf(s herder.Status, id *int) stateInfo {
+	return stateInfo{ID: id, State: s.State, WorkerID: s.WorkerID, Version: s.Version, Trace: s.Trace}
+}
+
+type statusInfo struct {
+	Name      string      `json:"name"`
+	Connector stateInfo   `json:"connector"`
+	Tasks     []stateInfo `json:"tasks"`
+	Type      string      `json:"type"`
+}
+
+func (a *api) statusOf(c *herder.Connector) statusInfo {
+	out := statusInfo{Name: c.Name, Connector: stateInfoOf(a.Herder.ConnectorStatus(c.Name), nil), Tasks: []stateInfo{}, Type: a.kind(c)}
+	if c.Target != worker.Stopped {
+		for i := range c.Tasks {
+			out.Tasks = append(out.Tasks, stateInfoOf(a.Herder.TaskStatus(worker.TaskID{Connector: c.Name, Task: i}), &i))
+		}
+	}
+	return out
+}
+
+func (a *api) list(r *http.Request) (int, any, error) {
+	all, expand := a.Herder.Connectors(), r.URL.Query()["expand"]
+	if len(expand) == 0 {
+		names := sdk.SortedKeys(all)
+		return http.StatusOK, names, nil
+	}
+	out := map[string]map[string]any{}
+	for name, c := range all { //det:ok the result is a map
+		out[name] = map[string]any{}
+		for _, what := range expand {
+			switch what {
+			case "status":
+				out[name]["status"] = a.statusOf(c)
+			case "info":
+				out[name]["info"] = a.infoOf(c)
+			default:
+				return 0, nil, statusError(http.StatusBadRequest, "Ignoring unknown expansion type %s", what)
+			}
+		}
+	}
+	return http.StatusOK, out, nil
+}
+
+func (a *api) connector(r *http.Request) (*herder.Connector, error) {
+	return a.Herder.Known(r.PathValue("name"))
+}
+
+func (a *api) info(r *http.Request) (int, any, error) {
+	c, err := a.connector(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusOK, a.infoOf(c), nil
+}
+
+func (a *api) config(r *http.Request) (int, any, error) {
+	c, err := a.connector(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusOK, c.Config, nil
+}
+
+func (a *api) status(r *http.Request) (int, any, error) {
+	c, err := a.connector(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusOK, a.statusOf(c), nil
+}
+
+func (a *api) create(r *http.Request) (int, any, error) {
+	var body struct {
+		Name    string            `json:"name"`
+		Config  map[string]*value `json:"config"`
+		Initial string            `json:"initial_state"`
+	}
+	if err := read(r, &body); err != nil {
+		return 0, nil, err
+	}
+	name := strings.TrimSpace(body.Name)
+	if name == "" && body.Config["name"] != nil {
+		name = strings.TrimSpace(string(*body.Config["name"]))
+	}
+	auditChange(r, name)
+	if a.Herder.Connector(name) != nil {
+		return 0, nil, statusError(http.StatusConflict, "Connector %s already exists", name)
+	}
+	target := worker.Running
+	switch state := worker.State(strings.ToUpper(body.Initial)); state {
+	case "", worker.Running:
+	case worker.Paused, worker.Stopped:
+		target = state
+	default:
+		return 0, nil, statusError(http.StatusBadRequest, "invalid initial_state %s: must be RUNNING, PAUSED or STOPPED", body.Initial)
+	}
+	return a.put(r, name, plain(body.Config), target)
+}
+
+// value is the value of a property. JSON numbers and booleans are accepted and stored as written.
+type value string
+
+func (v *value) UnmarshalJSON(text []byte) error {
+	switch text[0] {
+	case '"':
+		return json.Unmarshal(text, (*string)(v))
+	case '{', '[':
+		return errors.New("a property value must be a string, number or boolean")
+	}
+	*v = value(text)
+	return nil
+}
+
+// plain converts values to strings and omits null properties.
+func plain(values map[string]*value) map[string]string {
+	out := make(map[string]string, len(values))
+	for name, value := range values { //det:ok the result is a map
+		if value != nil {
+			out[name] = string(*value)
+		}
+	}
+	return out
+}
+
+func (a *api) putConfig(r *http.Request) (int, any, error) {
+	var config map[string]*value
+	if err := read(r, &config); err != nil {
+		return 0, nil, err
+	}
+	return a.put(r, r.PathValue("name"), plain(config), worker.Running)
+}
+
+func (a *api) patchConfig(r *http.Request) (int, any, error) {
+	c, err := a.connector(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	var changes map[string]*value
+	if err := read(r, &changes); err != nil {
+		return 0, nil, err
+	}
+	config := maps.Clone(c.Config)
+	for name, value := range changes { //det:ok the result is a map
+		if value == nil {
+			delete(config, name)
+		} else {
+			config[name] = string(*value)
+		}
+	}
+	return a.put(r, c.Name, config, worker.Running)
+}
+
+func (a *api) put(r *http.Request, name string, config map[string]string, target worker.State) (int, any, error) {
+	if name == "" || strings.ContainsFunc(name, func(c rune) bool { return c < ' ' || c == 0x7f }) {
+		return 0, nil, statusError(http.StatusBadRequest, "the connector name must not be empty or contain control characters")
+	}
+	if given, ok := config["name"]; ok && given != name {
+		return 0, nil, statusError(http.StatusBadRequest, "Connector name configuration (%s) doesn't match connector name in the URL (%s)", given, name)
+	}
+	config["name"] = name
+	if v := a.Herder.Worker.Validate(r.Context(), config); v.Errors > 0 {
+		return 0, nil, statusError(http.StatusBadRequest, "%s", v.Text())
+	} else {
+		v.LogWarnings(a.Logger, name)
+	}
+	created, err := a.Herder.Put(r.Context(), name, config, target)
+	if err != nil {
+		return 0, nil, err
+	}
+	c, err := a.Herder.Known(name)
+	if err != nil {
+		return 0, nil, err
+	}
+	if created {
+		return http.StatusCreated, a.infoOf(c), nil
+	}
+	return http.StatusOK, a.infoOf(c), nil
+}
+
+func (a *api) remove(r *http.Request) (int, any, error) {
+	return http.StatusNoContent, nil, a.Herder.Delete(r.Context(), r.PathValue("name"))
+}
+
+func (a *api) target(r *http.Request) (int, any, error) {
+	verb := r.Pattern[strings.LastIndexByte(r.Pattern, '/')+1:]
+	target := map[string]worker.State{"pause": worker.Paused, "resume": worker.Running, "stop": worker.Stopped}[verb]
+	status := http.StatusAccepted
+	if verb == "stop" {
+		status = http.StatusNoContent
+	}
+	return status, nil, a.Herder.SetTarget(r.Context(), r.PathValue("name"), target)
+}
+
+func (a *api) restart(r *http.Request) (int, any, error) {
+	c, err := a.connector(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	q := r.URL.Query()
+	wish := herder.Restart{Connector: c.Name, IncludeTasks: q.Get("includeTasks") == "true", OnlyFailed: q.Get("onlyFailed") == "true"}
+	if err := a.Herder.AskRestart(r.Context(), wish); err != nil {
+		return 0, nil, err
+	}
+	if !wish.IncludeTasks && !wish.OnlyFailed {
+		return http.StatusNoContent, nil, nil
+	}
+	return http.StatusAccepted, a.statusOf(c), nil
+}
+
+func (a *api) taskOf(r *http.Request) (*herder.Connector, int, error) {
+	c, err := a.connector(r)
+	if err != nil {
+		return nil, 0, err
+	}
+	n, err := strconv.Atoi(r.PathValue("task"))
+	if err != nil || n < 0 || n >= len(c.Tasks) {
+		return nil, 0, statusError(http.StatusNotFound, "No status found for task %s-%s", c.Name, r.PathValue("task"))
+	}
+	return c, n, nil
+}
+
+func (a *api) restartTask(r *http.Request) (int, any, error) {
+	c, n, err := a.taskOf(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusNoContent, nil, a.Herder.AskRestart(r.Context(), herder.Restart{Connector: c.Name, Task: &n, IncludeTasks: true})
+}
+
+func (a *api) taskStatus(r *http.Request) (int, any, error) {
+	c, n, err := a.taskOf(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusOK, stateInfoOf(a.Herder.TaskStatus(worker.TaskID{Connector: c.Name, Task: n}), &n), nil
+}
+
+func (a *api) tasks(r *http.Request) (int, any, error) {
+	c, err := a.connector(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	type task struct {
+		ID     taskID            `json:"id"`
+		Config map[string]string `json:"config"`
+	}
+	out := []task{}
+	for i, config := range c.Tasks {
+		out = append(out, task{taskID{c.Name, i}, config})
+	}
+	return http.StatusOK, out, nil
+}
+
+func (a *api) topics(r *http.Request) (int, any, error) {
+	c, err := a.connector(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusOK, map[string]any{c.Name: map[string]any{"topics": slices.Clip(append([]string{}, a.Herder.Topics(c.Name)...))}}, nil
+}
+
+func (a *api) resetTopics(r *http.Request) (int, any, error) {
+	c, err := a.connector(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusAccepted, nil, a.Herder.ResetTopics(r.Context(), c.Name)
+}
