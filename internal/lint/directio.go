@@ -18,7 +18,8 @@ import (
 //   - internal/client/kafkaclient/wake and violation, workarounds for franz-go that use that library's clock.
 var directIOAllowed = []string{
 	"internal/simhook/simcore", "sim/internal/overlay", "sim/internal/engine", "sim/internal/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "streams",
-	"connect/connectors", "connect/sdk/sdktest", "internal/client/kafkaclient/wake", "internal/client/kafkaclient/violation",
+	"connect/connectors", "connect/internal/connectors", "connect/internal/conntest",
+	"connect/sdk/sdktest", "internal/client/kafkaclient/wake", "internal/client/kafkaclient/violation",
 	// Like streams, these use the runtime's time and randomness, which the simulator replaces.
 	"sql/internal/engine", "sql/internal/rest", "sql/internal/function", "sql/internal/wasm", "internal/java/regex", "internal/java/timefmt",
 	"sql/internal/ksqltest", "sql/internal/sqltest", // test harnesses

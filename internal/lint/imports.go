@@ -15,7 +15,7 @@ type importRule struct {
 
 // Groups of packages that the rules refer to.
 var (
-	services            = []string{"service", "serde", "registry", "connect", "console", "sql", "mirror", "balancer", "rest", "streams", "connect/sdk"}
+	services            = []string{"internal/service", "serde", "registry", "connect", "console", "sql", "mirror", "balancer", "rest", "streams", "connect/sdk"}
 	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
 	handlers            = []string{"broker/request/api", "broker/request/access", "broker/request/internal/fetchsession"}
 	stateMachines       = []string{"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/coordinator/group", "broker/coordinator/txn", "broker/coordinator/share/state", "broker/coordinator/share/window"}
@@ -23,6 +23,13 @@ var (
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
 	doubles             = []string{"disk/simfs", "net/simnet", "clock/simclock", "disk/memfs", "disk/faultfs", "clock/manual", "disk/vfs/vfstest", "net/transport/transporttest", "clock/clocktest", "broker/cluster/quorum/quorumtest", "disk/object/simstore", "disk/object/objecttest"}
 )
+
+// dataPackages lists the packages of the broker that a pure package may import, in addition to the other
+// pure packages. They define data, and drive no I/O.
+var dataPackages = []string{
+	"broker/config", "broker/event", "broker/kafka", "broker/metadata", "broker/partition/groupconfig",
+	"broker/policy/sasl", "broker/storage/buffer", "broker/storage/responsemem", "broker/storage/seal",
+}
 
 // forbiddenImports lists imports that are forbidden although the layers allow them. It also lists
 // some upward imports, in order to give a more specific reason.
@@ -117,10 +124,15 @@ func layerOf(relPath string) (layer int, name string) {
 }
 
 // covered reports whether a package belongs to one of roots. A subpackage with its own entry in
-// layers does not belong to its parent, unless the parent is a top-level directory such as broker
-// or internal.
+// layers or in impure does not belong to its parent, unless the parent is a top-level directory such as
+// broker or internal.
 func covered(relPath string, roots []string) bool {
 	_, name := layerOf(relPath)
+	for _, subpackage := range impure {
+		if within(relPath, subpackage) {
+			name = subpackage
+		}
+	}
 	for _, root := range roots {
 		whole := root == "broker" || root == "net" || root == "disk" || root == "clock" || root == "internal" || root == "sim"
 		if within(relPath, root) && (whole || len(name) <= len(root)) {
@@ -165,11 +177,15 @@ func importViolation(fromPath, toPath string) string {
 			return fmt.Sprintf("%s must not import %s: %s", from, to, a.why)
 		}
 	}
-	if fromLayer <= toLayer {
-		return ""
+	if fromLayer > toLayer {
+		return fmt.Sprintf("%s must not import %s: imports must point down, and the layer %q is above %q",
+			from, to, layers[toLayer].name, layers[fromLayer].name)
 	}
-	return fmt.Sprintf("%s must not import %s: imports must point down, and the layer %q is above %q",
-		from, to, layers[toLayer].name, layers[fromLayer].name)
+	drivesIO := within(to, "broker") && !covered(to, purePackages) && !covered(to, dataPackages)
+	if covered(from, purePackages) && drivesIO {
+		return fmt.Sprintf("%s must not import %s: a pure package must not depend on the code that drives it", from, to)
+	}
+	return ""
 }
 
 // samePart reports whether two packages belong to the same one of roots.

@@ -87,7 +87,7 @@ func mustFind(t *testing.T, file string, findings []lint.Finding) {
 func TestExcludedFiles(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":       "module " + lint.ModulePath + "/broker/batch\n\ngo 1.26\n",
+		"go.mod":       "module " + lint.ModulePath + "/broker/storage/batch\n\ngo 1.26\n",
 		"here.go":      "package batch\n\nfunc now() int { return 0 }\n",
 		"a_plan9.go":   "package batch\n\nimport \"time\"\n\nfunc now() int { return time.Now().Second() }\n",
 		"tagged.go":    "//go:build never\n\npackage batch\n\nfunc wait() { go now() }\n",

@@ -105,7 +105,7 @@ func registered(t *testing.T) (routes []string) {
 	for _, dir := range dirs {
 		if name := dir.Name(); dir.IsDir() && !slices.Contains([]string{".git", "bin", "dist", "out", "sim", "tests", "tools"}, name) {
 			if own, isService := scan(name, name); isService {
-				common, _ := scan(name, "service")
+				common, _ := scan(name, "internal/service")
 				routes = slices.Concat(routes, own, common)
 			}
 		}

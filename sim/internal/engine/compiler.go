@@ -24,7 +24,7 @@ func nativeCompilerFlags() (flags []string) {
 	set(noDebugData, "std", "github.com/klauspost/compress/...", "github.com/pierrec/lz4/...")
 	set(noDebugData+" "+noInlining, "net/...", "vendor/...", "crypto/tls", "crypto/x509", "text/...", "html/...", "encoding/xml")
 	set("", "runtime", "sync", modulePath+"...", "github.com/twmb/franz-go/...", "github.com/hashicorp/raft")
-	for _, dir := range []string{"balancer", "connect", "mirror", "registry", "rest", "serde", "service", "sql", "streams"} {
+	for _, dir := range []string{"balancer", "connect", "mirror", "registry", "rest", "serde", "internal/service", "sql", "streams"} {
 		set(noInlining, modulePath+dir+"/...")
 	}
 	return flags

@@ -18,7 +18,7 @@ func TestKafkaDecodesEveryRecordOfACheckpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file, err := os.ReadFile(filepath.Join(root, "broker", "metaimage", "testdata", "every-table.checkpoint"))
+	file, err := os.ReadFile(filepath.Join(root, "broker/metadata/metaimage/testdata", "every-table.checkpoint"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,8 +3,8 @@
 package api
 
 import (
-	"github.com/moldau/moldau/broker/coordinator/group"
 	_ "github.com/moldau/moldau/broker/cluster/raftmeta" // want "handlers reach the controller through its protocol"
+	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/partition/replica"
 	_ "github.com/moldau/moldau/disk/vfs" // want "never by path"
 )

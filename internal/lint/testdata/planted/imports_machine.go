@@ -3,10 +3,10 @@
 package replica
 
 import (
-	_ "github.com/moldau/moldau/broker/storage/batch"
-	_ "github.com/moldau/moldau/broker/partition/coord" // want "interact only through the shard"
-	_ "github.com/moldau/moldau/broker/kafka"
 	_ "github.com/moldau/moldau/broker/cluster/raftmeta" // want "returns the data to write"
+	_ "github.com/moldau/moldau/broker/kafka"
+	_ "github.com/moldau/moldau/broker/partition/coord" // want "interact only through the shard"
+	_ "github.com/moldau/moldau/broker/storage/batch"
 	_ "github.com/moldau/moldau/clock"
 	_ "github.com/moldau/moldau/clock/sysclock"        // want "would bypass the simulator"
 	_ "github.com/moldau/moldau/disk/memfs"            // want "test doubles"
