@@ -19,8 +19,8 @@ const balancerTopic = "_moldau-balancer"
 // TestBalancerContinues passes the balancer's topic between the release and this version, after stops
 // and after kills. Each balancer must list the earlier tasks and the demoted broker.
 func TestBalancerContinues(t *testing.T) {
-	released := latestRelease(t)
-	current := node.Binary(t)
+	released := latest.binary(t)
+	current := currentBinary(t)
 	cluster := node.StartReleased(t, released)
 	s := &system{t: t, ctx: t.Context(), binary: released, node: cluster.Node(1)}
 	s.run("", "topic create orders -p 6 -r 3")

@@ -1,19 +1,16 @@
-// Package upgrade tests that data of the releases opens unchanged, and that an upgrade can be rolled
-// back until it is finalized.
+// Package upgrade tests that the data of every release opens and continues, and that an upgrade from the latest
+// release can be rolled back until it is finalized.
 //
-// testdata/COMMIT.tar.gz is a sample that the programs of that commit wrote:
+// A sample is an archive in testdata that the programs of a release wrote. Its name has the release's commit, its
+// kind, and "killed" if the processes did not stop cleanly. The table in sample_test.go lists all samples. The sample
+// of version 0.1.0 is in internal/testkit/firstrelease.
 //
-//   - dc31c2af (0.2.0) has a node's data directory, with the state topics of the Schema Registry and
-//     Connect, and the state directory of a Streams application.
-//   - bcc8939c (0.3.0) adds encrypted logs with their master key, an object store with tiered logs and
-//     a backup, and the state of a SQL server.
-//   - 80d7faff (0.4.0) adds what writeVersion04 lists. In 80d7faff-killed, the node and the services
-//     were killed, and some records are only in the journal.
+// A sample is never rewritten. For a new release, add its rows to that table, add a part for each new format, and
+// create the missing files:
 //
-// This command created the samples of 0.4.0:
+//	go test ./tests/upgrade -run TestWriteSamples -write-samples
 //
-//	go test ./tests/upgrade -run TestWriteSample -write-sample
-//
-// A sample is never rewritten: a new release adds a new one. The tests of states that a sample cannot
-// combine, such as a recovered quorum, run the release's binary, as do the tests of a rollback.
+// Some states depend on another server or on the date, such as the position in a database or a delegation token. Their
+// tests run the binary of the latest release, as do the tests of a rollback. With heavy tests enabled, they also build
+// and run version 0.4.0.
 package upgrade

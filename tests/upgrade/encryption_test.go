@@ -15,12 +15,12 @@ import (
 // TestReleasedDataIsEncryptedAfterwards upgrades the sample and enables encryption in one start.
 func TestReleasedDataIsEncryptedAfterwards(t *testing.T) {
 	skipShort(t)
-	dir := unpack(t, second)
+	dir := unpack(t, v02)
 	data, key := filepath.Join(dir, "data"), filepath.Join(t.TempDir(), "master.key")
 	var n *node.Node
 	expect := func(command, want string) {
 		t.Helper()
-		cmd := exec.Command(node.Binary(t), strings.Fields(command)...)
+		cmd := exec.Command(currentBinary(t), strings.Fields(command)...)
 		if n != nil {
 			cmd.Env = append(os.Environ(), "MOLDAU_BROKERS="+n.Kafka)
 		}

@@ -30,12 +30,13 @@ const (
 	journaledRounds = 1
 )
 
-// TestUpgradeAndRollbackAfterKills passes a log directory from a killed node of version 0.4.0 to this version, and back.
+// TestUpgradeAndRollbackAfterKills passes a log directory from a killed node of the latest release to this
+// version, and back.
 func TestUpgradeAndRollbackAfterKills(t *testing.T) {
-	released := latestRelease(t)
+	released := latest.binary(t)
 	dir := t.TempDir()
 	acked := map[string]int{}
-	for i, binary := range []string{released, node.Binary(t)} {
+	for i, binary := range []string{released, currentBinary(t)} {
 		s := startNode(t, binary, dir, nil)
 		s.expectRecords(acked)
 		topic := fmt.Sprint("topic", i)
@@ -48,7 +49,7 @@ func TestUpgradeAndRollbackAfterKills(t *testing.T) {
 // TestNewerJournalNamesItsVersion imitates the directory of a killed node of a later version.
 func TestNewerJournalNamesItsVersion(t *testing.T) {
 	dir := t.TempDir()
-	s := startNode(t, node.Binary(t), dir, nil)
+	s := startNode(t, currentBinary(t), dir, nil)
 	s.killWithJournal()
 	versionFile := filepath.Join(s.node.Data, "moldau.version")
 	recorded, err := os.ReadFile(versionFile)
@@ -66,16 +67,16 @@ func TestNewerJournalNamesItsVersion(t *testing.T) {
 		binary.BigEndian.PutUint32(block[checksumAt:], journal.Castagnoli(block[:checksumAt]))
 		must(t, os.WriteFile(path, block, 0o644))
 	}
-	s.expectRefusal(node.Binary(t), "last opened by moldau v7.1.0")
+	s.expectRefusal(currentBinary(t), "last opened by moldau v7.1.0")
 }
 
-// TestReleaseRefusesFinalizedData checks that version 0.4.0 exits, and that no record is lost in its attempt.
+// TestReleaseRefusesFinalizedData checks that the release exits, and that no record is lost in its attempt.
 func TestReleaseRefusesFinalizedData(t *testing.T) {
-	released := latestRelease(t)
+	released := latest.binary(t)
 	eachEnding(t, func(t *testing.T, end func(*system)) {
 		dir := t.TempDir()
-		s := startNode(t, node.Binary(t), dir, nil)
-		s.expect("cluster status", ", level 4")
+		s := startNode(t, currentBinary(t), dir, nil)
+		s.expect("cluster status", fmt.Sprint(", level ", nextLevel))
 		s.produceJournaled()
 		end(s)
 		t.Setenv("MOLDAU_BINARY", released)
@@ -105,7 +106,9 @@ func (s *system) expectRefusal(binary, want string) {
 func (s *system) killWithJournal() {
 	s.produceJournaled()
 	s.kill()
-	s.eraseJournaled(journaledTopic)
+	if s.cluster == nil { // in a cluster, the other replicas would hide a lost journal
+		s.eraseJournaled(journaledTopic)
+	}
 }
 
 func (s *system) produceJournaled() {

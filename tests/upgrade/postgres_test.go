@@ -9,15 +9,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // TestPostgresConnectorsContinue covers the WAL positions in a sink's receipt, in a polling source's horizon
 // and in the offsets of change capture. All must continue, and the first two must reveal a restore.
 func TestPostgresConnectorsContinue(t *testing.T) {
-	released := latestRelease(t)
-	current := node.Binary(t)
-	eachEnding(t, func(t *testing.T, end func(*system)) {
+	eachUpgrade(t, func(t *testing.T, u upgrade) {
 		server := sdktest.Postgres(t)
 		url := fmt.Sprintf("postgresql://127.0.0.1:%d/postgres?user=postgres&sslmode=disable", server.Port)
 		conn, err := pgx.Connect(t.Context(), url)
@@ -27,14 +24,14 @@ func TestPostgresConnectorsContinue(t *testing.T) {
 		must(t, conn.Close(t.Context()))
 		restoreServer := server.Backup(t)
 
-		s := start(t, released, t.TempDir())
+		s := start(t, u.released, t.TempDir())
 		s.createPostgresConnectors(url, server.Port)
 		s.sendThroughPostgres(1)
-		end(s)
+		u.end(s)
 		untouched := t.TempDir() // has only what the release has stored
 		must(t, os.CopyFS(untouched, os.DirFS(s.dir)))
 
-		s = start(t, current, s.dir)
+		s = start(t, u.current, s.dir)
 		s.sendThroughPostgres(2)
 		for _, connector := range []string{"to-db", "from-db", "capture"} {
 			status := s.run("", "connector status "+connector)
@@ -45,23 +42,22 @@ func TestPostgresConnectorsContinue(t *testing.T) {
 		s.stop()
 
 		restoreServer()
-		s = start(t, current, untouched)
+		s = start(t, u.current, untouched)
 		s.await("connector status to-db", "has returned to the WAL position")
 		s.await("connector status from-db", "no longer has transactions that it had at the last read")
 	})
 }
 
 func (s *system) createPostgresConnectors(url string, port int) {
-	const asJSON = `"value.converter":"org.apache.kafka.connect.json.JsonConverter","value.converter.schemas.enable":"false",`
 	database := `"connection.url":"jdbc:` + url + `"`
 	s.run(stockSchema, "schema register stock-value - --type avro")
 	s.run("", "topic create stock db.stock cdc.public.stock")
 	s.createConnector("to-db", `"connector.class":"sql-sink","topics":"stock","insert.mode":"upsert",
 		"pk.mode":"record_value","pk.fields":"id",`+database)
 	s.createConnector("from-db", `"connector.class":"sql-source","table.whitelist":"stock","topic.prefix":"db.","mode":"incrementing",
-		"incrementing.column.name":"id","poll.interval.ms":"100",`+asJSON+database)
+		"incrementing.column.name":"id","poll.interval.ms":"100",`+asJSON+","+database)
 	s.createConnector("capture", `"connector.class":"postgres-source","topic.prefix":"cdc","database.hostname":"127.0.0.1",
-		"database.user":"postgres","database.dbname":"postgres",`+asJSON+fmt.Sprintf(`"database.port":"%d"`, port))
+		"database.user":"postgres","database.dbname":"postgres",`+asJSON+","+fmt.Sprintf(`"database.port":"%d"`, port))
 }
 
 // sendThroughPostgres sends a row through the sink and both sources, and waits until their offsets are stored.

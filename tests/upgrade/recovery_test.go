@@ -14,15 +14,14 @@ import (
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
-// The tests in this file interrupt a procedure of version 0.4.0, and complete it with this version.
+// The tests in this file interrupt a procedure of a release, and complete it with this version.
 
 // TestRestoreOfATopicContinues covers the findings of a backup verification, and the topic of an unfinished restore.
 func TestRestoreOfATopicContinues(t *testing.T) {
-	released := latestRelease(t)
-	eachEnding(t, func(t *testing.T, end func(*system)) {
+	eachUpgrade(t, func(t *testing.T, u upgrade) {
 		dir := t.TempDir()
 		writeMasterKey(t, dir)
-		s := startNode(t, released, dir, nil, storage(dir)...)
+		s := startNode(t, u.released, dir, nil, storage(dir)...)
 		s.run("", "topic create archive")
 		s.run("tea\n", "produce archive")
 		s.tier("archive", 1)
@@ -34,9 +33,9 @@ func TestRestoreOfATopicContinues(t *testing.T) {
 		const restoreCopy = "backup restore --topic archive --as copy"
 		s.expectFailure(restoreCopy, "is not finished")
 		s.expectFailure("backup verify", "damaged")
-		end(s)
+		u.end(s)
 
-		s = startNode(t, node.Binary(t), dir, nil, storage(dir)...)
+		s = startNode(t, u.current, dir, nil, storage(dir)...)
 		s.await("backup list", "damaged")
 		s.expect("backup status", "copy")
 		s.expectRejected("rice\n", "copy", "POLICY_VIOLATION")
@@ -51,19 +50,18 @@ func TestRestoreOfATopicContinues(t *testing.T) {
 
 // TestReplacedStoreStaysReplaced covers the new store's ID and the rebuilt manifests.
 func TestReplacedStoreStaysReplaced(t *testing.T) {
-	released := latestRelease(t)
-	eachEnding(t, func(t *testing.T, end func(*system)) {
-		dir := unpack(t, fourth)
+	eachUpgrade(t, func(t *testing.T, u upgrade) {
+		dir := unpack(t, u.from)
 		store := filepath.Join(dir, "store")
 		must(t, os.Rename(store, store+".lost"))
 		must(t, os.Mkdir(store, 0o755))
-		s := startNode(t, released, dir, nil, append(storage(dir), "moldau.store.replacement.enable=true")...)
+		s := startNode(t, u.released, dir, nil, append(storage(dir), "moldau.store.replacement.enable=true")...)
 		s.await("store replace --execute", "")
 		s.run("after-the-loss\n", "produce archive")
 		s.tier("archive", 2)
-		end(s)
+		u.end(s)
 
-		s = startNode(t, node.Binary(t), dir, nil, storage(dir)...)
+		s = startNode(t, u.current, dir, nil, storage(dir)...)
 		got := s.run("", "consume archive -e")
 		if got != "after-the-loss" {
 			t.Errorf("the topic has %q", got)
@@ -74,16 +72,15 @@ func TestReplacedStoreStaysReplaced(t *testing.T) {
 
 // TestDrillStaysADrill covers the cluster's drill property, and the record with which Connect pauses its connectors once.
 func TestDrillStaysADrill(t *testing.T) {
-	released := latestRelease(t)
-	eachEnding(t, func(t *testing.T, end func(*system)) {
-		s := restore(t, released, unpack(t, fourth), "--drill")
+	eachUpgrade(t, func(t *testing.T, u upgrade) {
+		s := restore(t, u.released, unpack(t, u.from), "--drill")
 		s.startServices()
 		s.await("connector status to-file", "PAUSED")
 		s.run("", "connector resume to-file")
 		s.await("connector status to-file", "RUNNING")
-		end(s)
+		u.end(s)
 
-		s = start(t, node.Binary(t), s.dir, storage(s.dir)...)
+		s = start(t, u.current, s.dir, storage(s.dir)...)
 		s.expect("config describe broker", "moldau.drill")
 		s.run("after-the-drill\n", "produce jobs")
 		s.await("group describe connect-to-file", "jobs 0 2 2 0")
@@ -94,9 +91,8 @@ func TestDrillStaysADrill(t *testing.T) {
 // TestMirrorContinues covers the mirror's progress, and its records of the ACLs and group configurations that it has copied.
 // It may delete only those.
 func TestMirrorContinues(t *testing.T) {
-	released := latestRelease(t)
-	eachEnding(t, func(t *testing.T, end func(*system)) {
-		source := startNode(t, released, t.TempDir(), nil)
+	eachUpgrade(t, func(t *testing.T, u upgrade) {
+		source := startNode(t, latest.binary(t), t.TempDir(), nil)
 		source.run("", "topic create orders")
 		source.run("tea\n", "produce orders")
 		source.run("", "consume orders -n 1 -g billing")
@@ -108,17 +104,17 @@ func TestMirrorContinues(t *testing.T) {
 			s.mirror = node.StartService(t, "mirror", s.node.Kafka, "source.bootstrap.servers="+source.node.Kafka, "sync.interval.ms=200")
 			return s
 		}
-		s := startTarget(released)
+		s := startTarget(u.released)
 		s.await("consume orders -e", "tea")
 		s.await("acl list", "User:alice")
 		s.await("config describe group billing", "50000")
 		s.run("", "acl add --allow bob --operation read --topic orders")
-		end(s)
+		u.end(s)
 
 		source.run("rice\n", "produce orders")
 		source.run("", "acl remove --allow alice --operation read --topic orders")
 		source.run("", "config alter group billing -d consumer.session.timeout.ms")
-		s = startTarget(node.Binary(t))
+		s = startTarget(u.current)
 		s.await("consume orders -e -f %o=%v,", "0=tea,1=rice,")
 		must(t, wait.Until(s.ctx, func() error {
 			copied := s.run("", "acl list") + s.run("", "config describe group billing")
@@ -131,8 +127,8 @@ func TestMirrorContinues(t *testing.T) {
 // TestReplicaMoveContinues covers the saved throttles and the marker of an incomplete replica.
 func TestReplicaMoveContinues(t *testing.T) {
 	peer.Heavy(t)
-	cluster := node.StartReleased(t, latestRelease(t))
-	s := &system{t: t, ctx: t.Context(), binary: latestRelease(t), node: cluster.Node(1)}
+	cluster := node.StartReleased(t, latest.binary(t))
+	s := &system{t: t, ctx: t.Context(), binary: latest.binary(t), node: cluster.Node(1)}
 	s.run("", "topic create orders -p 1 -r 1")
 	s.run("", "topic reassign orders:0 --replicas 1")
 	s.run(strings.Repeat(strings.Repeat("x", 500_000)+"\n", 20)+"last\n", "produce orders -z none")
@@ -147,7 +143,7 @@ func TestReplicaMoveContinues(t *testing.T) {
 	_ = move.Wait() // it was killed
 
 	cluster.Kill(2)
-	s.binary = node.Binary(t)
+	s.binary = currentBinary(t)
 	for _, id := range []int32{2, 3, 1} {
 		must(t, cluster.Switch(id, s.binary))
 	}
@@ -163,7 +159,11 @@ func TestReplicaMoveContinues(t *testing.T) {
 // TestRecoveredQuorumContinues covers the snapshot of a recovered quorum, and the marker of a fenced voter.
 func TestRecoveredQuorumContinues(t *testing.T) {
 	peer.Heavy(t)
-	hosts.RunPrepared(t, func() string { return latestRelease(t) }, func(network *hosts.Network, released string) {
+	eachRelease(t, continueRecoveredQuorum)
+}
+
+func continueRecoveredQuorum(t *testing.T, r release) {
+	hosts.RunPrepared(t, func() string { return r.binary(t) }, func(network *hosts.Network, released string) {
 		var members []node.Member
 		for range node.Nodes {
 			members = append(members, node.Member{Host: network.AddHost(), Binary: released, Data: t.TempDir()})
@@ -185,7 +185,7 @@ func TestRecoveredQuorumContinues(t *testing.T) {
 		})
 		cluster.KillAll()
 
-		s.binary = node.Binary(t)
+		s.binary = currentBinary(t)
 		must(t, cluster.Switch(1, s.binary))
 		must(t, cluster.Switch(2, s.binary))
 		s.expect("config describe broker", "moldau.retention.paused true")

@@ -16,18 +16,18 @@ import (
 // rollingTimeout ends TestUpgradeRollbackAndFinalize if it hangs.
 const rollingTimeout = 15 * time.Minute
 
-// TestUpgradeRollbackAndFinalize rolls three hosts from version 0.4.0 to this version, back, and forward again. It then
-// finalizes the upgrade. The cluster is under load, and uses encryption, tiered storage and backups.
+// TestUpgradeRollbackAndFinalize rolls three hosts from the latest release to this version, back, and forward again.
+// It then finalizes the upgrade. The cluster is under load, and uses encryption, tiered storage and backups.
 func TestUpgradeRollbackAndFinalize(t *testing.T) {
 	peer.Heavy(t)
-	hosts.RunPrepared(t, func() string { return latestRelease(t) }, func(network *hosts.Network, released string) {
-		current := node.Binary(t)
+	hosts.RunPrepared(t, func() string { return latest.binary(t) }, func(network *hosts.Network, released string) {
+		current := currentBinary(t)
 		r := startRolling(t, network, released)
-		r.expectFailure("cluster finalize", "only supports versions 0-3")
+		r.expectFailure("cluster finalize", fmt.Sprint("only supports versions 0-", latest.level))
 
 		r.roll(current, 1, 2, 3)
-		r.expect("cluster status", "level 3 finalization of level 4 is pending")
-		r.expect("cluster finalize --dry-run", "level 4 can be finalized")
+		r.expect("cluster status", pendingStatus)
+		r.expect("cluster finalize --dry-run", finalizable)
 		r.check("the upgrade")
 
 		r.roll(released, 3, 2, 1)
@@ -45,7 +45,7 @@ func TestUpgradeRollbackAndFinalize(t *testing.T) {
 		r.check("the second upgrade")
 
 		r.stop(2) // an upgraded node may miss the finalization
-		r.expect("cluster finalize", "finalized level 4")
+		r.expect("cluster finalize", finalized)
 		r.start(current, 2)
 		r.stop(3)
 		expectTooOld(t, r.cluster.Switch(3, released))
@@ -58,8 +58,7 @@ func TestUpgradeRollbackAndFinalize(t *testing.T) {
 // rolling is a cluster under load whose nodes change their binaries.
 type rolling struct {
 	*system
-	cluster *node.Cluster
-	load    *ledger.Ledger
+	load *ledger.Ledger
 }
 
 func startRolling(t *testing.T, network *hosts.Network, released string) *rolling {
@@ -73,8 +72,9 @@ func startRolling(t *testing.T, network *hosts.Network, released string) *rollin
 	for range node.Nodes {
 		members = append(members, node.Member{Host: network.AddHost(), Binary: released})
 	}
-	r := &rolling{cluster: node.StartOnHosts(t, members, node.SetFlags(properties...)...)}
-	r.system = &system{t: t, ctx: ctx, binary: node.Binary(t), node: r.cluster.Node(1)} // the node keeps its address
+	cluster := node.StartOnHosts(t, members, node.SetFlags(properties...)...)
+	r := &rolling{system: &system{t: t, ctx: ctx, binary: currentBinary(t), cluster: cluster}}
+	r.node = cluster.Node(1) // the node keeps its address
 	r.load = ledger.Start(t, ledger.Options{Brokers: r.cluster.Kafka(), Slowdown: 20, Follow: true})
 	r.enableTiering("ledger-small-records")
 	r.load.Run(ledger.All()...)
@@ -113,7 +113,8 @@ func (r *rolling) check(step string) {
 
 func expectTooOld(t *testing.T, err error) {
 	t.Helper()
-	const want = "the cluster's level is 4, but this binary supports levels up to 3: start a newer moldau"
+	want := fmt.Sprintf("the cluster's level is %d, but this binary supports levels up to %d: start moldau %s or later",
+		nextLevel, latest.level, nextVersion)
 	if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "exit status 1") {
 		t.Fatalf("the release must exit with %q: %v", want, err)
 	}
@@ -122,7 +123,7 @@ func expectTooOld(t *testing.T, err error) {
 // TestFinalizeChecksNodesWithOneRole leaves a broker and a controller at the release, and removes both.
 func TestFinalizeChecksNodesWithOneRole(t *testing.T) {
 	peer.Heavy(t)
-	current, released := node.Binary(t), latestRelease(t)
+	current, released := currentBinary(t), latest.binary(t)
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	t.Setenv("MOLDAU_BINARY", released)
@@ -140,7 +141,7 @@ func TestFinalizeChecksNodesWithOneRole(t *testing.T) {
 	s.run("", "cluster quorum remove 3")
 	s.expectFailure("cluster finalize", ": controller 3")
 	s.expect("cluster quorum unregister 3", "unregistered controller 3")
-	s.expect("cluster finalize", "finalized level 4")
+	s.expect("cluster finalize", finalized)
 	t.Setenv("MOLDAU_BINARY", released)
 	expectTooOld(t, cluster.Restart(6))
 }

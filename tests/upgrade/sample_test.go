@@ -5,193 +5,245 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"github.com/moldau/moldau/internal/testkit/hosts"
 	"github.com/moldau/moldau/internal/testkit/node"
 )
 
-// The names of the samples, which are the commits of their releases.
+var writeSamples = flag.Bool("write-samples", false, "create the missing samples with the programs of their releases")
+
+// ending is the way in which the processes of a sample have exited. It is the suffix of the sample's name.
+type ending string
+
 const (
-	second       = "dc31c2af"
-	third        = "bcc8939c"
-	fourth       = "80d7faff"
-	fourthKilled = fourth + "-killed"
+	stopped ending = ""
+	killed  ending = "-killed"
 )
 
-var writeSample = flag.Bool("write-sample", false, "create the samples of "+fourth+" with the programs of that commit")
+// sample is a directory that the programs of a release wrote. A stopped sample has completed round 0. A killed one
+// continues the stopped sample of its release and kind, and has also completed round 1.
+type sample struct {
+	release release
+	kind    *kind
+	ending  ending
+}
 
-// skipShort leaves a slow test to `make test-long`.
-func skipShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("is slow, or builds a release")
+var samples = []sample{
+	{v01, &firstKind, stopped},
+	{v02, &servicesKind, stopped},
+	{v03, &servicesKind, stopped},
+	{v03, &queriesKind, stopped},
+	{v03, &queriesKind, killed},
+	{v04, &servicesKind, stopped},
+	{v04, &servicesKind, killed},
+	{v04, &queriesKind, stopped},
+	{v04, &queriesKind, killed},
+	{v05, &servicesKind, stopped},
+	{v05, &servicesKind, killed},
+	{v05, &queriesKind, stopped},
+	{v05, &queriesKind, killed},
+	{v05, &recoveredKind, stopped},
+	{v05, &recoveredKind, killed},
+	{v05, &zonesKind, stopped},
+	{v05, &zonesKind, killed},
+}
+
+// kind describes the processes and the contents of samples.
+type kind struct {
+	// suffix follows the commit in a sample's name.
+	suffix string
+	// onHosts is set if the nodes store each other's addresses, which only test hosts can provide again.
+	onHosts bool
+	// prepare runs before the first start. It may be nil.
+	prepare func(t *testing.T, at place)
+	start   func(t *testing.T, at place) *system
+	parts   []part
+}
+
+// place is a sample's directory, with the binary that runs on it.
+type place struct {
+	release     release
+	binary, dir string
+	// network is nil unless the kind needs test hosts.
+	network *hosts.Network
+}
+
+// part is one kind of stored data. Each of its functions may be nil.
+type part struct {
+	// since is the first release whose samples have the data.
+	since release
+	// write stores the data of round 0.
+	write func(s *system)
+	// check checks the data that no round changes. It may run only once on a directory.
+	check func(s *system)
+	// advance adds the input of a later round, and checks all results so far.
+	advance func(s *system, round int)
+}
+
+func (s sample) name() string { return s.release.commit + s.kind.suffix + string(s.ending) }
+
+func (s sample) archive() string { return filepath.Join(testdata, s.name()+".tar.gz") }
+
+// testdata is an absolute path, because the tests change their working directory.
+var testdata = func() string {
+	path, err := filepath.Abs("testdata")
+	if err != nil {
+		panic(err)
 	}
-}
+	return path
+}()
 
-// latestRelease returns the binary of node.LatestRelease.
-func latestRelease(t *testing.T) string {
-	t.Helper()
-	skipShort(t)
-	return node.Released(t, node.LatestRelease)
-}
-
-// unpack returns a new directory with the sample of a release.
-func unpack(t *testing.T, release string) string {
+// unpack returns a new directory with the sample's files.
+func (s sample) unpack(t *testing.T) string {
 	dir := t.TempDir()
-	tar(t, "-xzf", testdata(t, release+".tar.gz"), "-C", dir)
+	if s.kind == &firstKind {
+		unpackFirstRelease(t, dir)
+		return dir
+	}
+	tar(t, "-xzf", s.archive(), "-C", dir)
 	return dir
 }
 
-const (
-	orderV1 = `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}`
-	orderV2 = `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"item","type":"string","default":""}]}`
-)
-
-func testdata(t *testing.T, name string) string {
-	t.Helper()
-	path, err := filepath.Abs(filepath.Join("testdata", name))
-	must(t, err)
-	return path
-}
+// unpack returns a new directory with the stopped services of a release.
+func unpack(t *testing.T, r release) string { return sample{r, &servicesKind, stopped}.unpack(t) }
 
 func tar(t *testing.T, args ...string) {
 	t.Helper()
-	if out, err := exec.Command("tar", args...).CombinedOutput(); err != nil {
+	out, err := exec.Command("tar", args...).CombinedOutput()
+	if err != nil {
 		t.Fatalf("tar %v: %v: %s", args, err, out)
 	}
 }
 
-// TestWriteSample creates the samples of version 0.4.0. It runs only with -write-sample. The earlier
-// samples have the same contents, except for those of writeVersion04 and, in 0.2.0, writeThirdRelease.
-func TestWriteSample(t *testing.T) {
-	if !*writeSample {
-		t.Skip("run with -write-sample")
+// run calls body with a binary, in a network of test hosts if the sample needs one. It must be a test's last statement.
+func (s sample) run(t *testing.T, binary func() string, body func(at place)) {
+	if !s.kind.onHosts {
+		body(place{release: s.release, binary: binary()})
+		return
 	}
-	dir := t.TempDir()
-	samples := testdata(t, "")
-	archive := func(name string) {
-		tar(t, "-czf", filepath.Join(samples, name+".tar.gz"), "--owner=0", "--group=0", "--numeric-owner", "-C", dir, ".")
-	}
-	counter := node.Build(t, node.ReleasedSource(t, fourth), testdata(t, "counter/main.go"))
-	s := start(t, node.Released(t, fourth), dir)
-
-	s.run("", "topic create payments orders lines clicks totals hourly")
-	s.run("", "topic create prices -c cleanup.policy=compact -c max.message.bytes=500000")
-	s.run("tea:3\nrice:2\ntea:4\n", "produce prices -k : -z zstd")
-	s.run("", "consume prices -g billing -n 2")
-	producer := s.client(kgo.TransactionalID("cashier"), kgo.DefaultProduceTopic("payments"))
-	for _, value := range []string{"first", "aborted", "second"} {
-		must(t, producer.BeginTransaction())
-		must(t, producer.ProduceSync(s.ctx, kgo.StringRecord(value)).FirstErr())
-		must(t, producer.EndTransaction(s.ctx, value != "aborted"))
-	}
-	s.run("secret-word\n", "user set alice")
-	s.run("", "acl add --allow alice --operation read --topic orders")
-	s.run("", "quota set --user alice --produce 1000000")
-
-	s.run("", "schema compat orders-value FULL")
-	s.run(orderV1, "schema register orders-value - --type avro")
-	s.run(orderV2, "schema register orders-value - --type avro")
-	s.run(`{"id":7,"item":"tea"}`, "produce orders --schema")
-
-	must(t, os.WriteFile("lines.txt", []byte("one\ntwo\n"), 0o644))
-	must(t, os.WriteFile("lines.json", []byte(`{"name":"lines","config":{"connector.class":"file-source","file":"lines.txt","topic":"lines",
-		"value.converter":"org.apache.kafka.connect.storage.StringConverter"}}`), 0o644))
-	s.run("", "connector create lines.json")
-	s.readUntil("lines", prefix("=two"))
-	s.run("", "connector pause lines")
-
-	stop := s.startCounter(counter)
-	s.click("ada", "/", 9, 10)
-	s.click("ada", "/tea", 10, 10)
-	s.click("ada", "/", 10, 20)
-	s.readUntil("totals", prefix("/=2"))
-	s.readUntil("hourly", prefix("ada@09:00=1"))
-	stop()
-
-	s.stop()
-	writeThirdRelease(t, s.binary, dir)
-	s = startThird(t, s.binary, dir)
-	s.writeVersion04()
-	s.stop()
-	archive(fourth)
-
-	s = startThird(t, s.binary, dir)
-	s.continueRound(1)
-	s.killWithJournal()
-	archive(fourthKilled)
-}
-
-// TestReleasedDataOpens starts the current programs on the sample. They must return everything that
-// the release stored, and continue from it.
-func TestReleasedDataOpens(t *testing.T) {
-	counter := node.Build(t, ".", testdata(t, "counter/main.go"))
-	t.Run(second, func(t *testing.T) {
-		skipShort(t)
-		checkSecondRelease(t, start(t, node.Binary(t), unpack(t, second)), counter)
-	})
-	t.Run(third, func(t *testing.T) {
-		skipShort(t)
-		s := startThird(t, node.Binary(t), unpack(t, third))
-		checkSecondRelease(t, s, counter)
-		s.continueThirdRelease(1)
-		s.expect("cluster status", "level 2")
-	})
-	t.Run(fourth, func(t *testing.T) {
-		s := startThird(t, node.Binary(t), unpack(t, fourth))
-		checkSecondRelease(t, s, counter)
-		s.continueRound(1)
-	})
-	t.Run(fourthKilled, func(t *testing.T) {
-		skipShort(t)
-		s := startThird(t, node.Binary(t), unpack(t, fourthKilled))
-		s.expectRecords(map[string]int{journaledTopic: journaledRounds})
-		checkSecondRelease(t, s, counter)
-		s.continueRound(2)
+	hosts.RunPrepared(t, binary, func(network *hosts.Network, prepared string) {
+		body(place{release: s.release, binary: prepared, network: network})
 	})
 }
 
-// checkSecondRelease checks the data that all samples have.
-func checkSecondRelease(t *testing.T, s *system, counter string) {
-	// The broker's logs and metadata.
-	s.expect("consume prices -e -f %k=%v,", "tea=3,rice=2,tea=4,")
-	s.expect("consume prices -e -g billing -f %o:%k=%v,", "2:tea=4,")
-	s.expect("group describe billing", "prices 0 3 3 0")
-	s.expect("config describe topic prices", "max.message.bytes 500000")
-	s.expect("consume payments -e", "first aborted second")
-	s.expect("consume payments -e --read-committed", "first second")
-	s.expect("user list", "alice")
-	s.expect("acl list", "User:alice")
-	s.expect("quota list", "1000000")
-
-	// The Schema Registry's topic.
-	s.expect("schema compat orders-value", "FULL")
-	s.expect("schema get orders-value:1", `"id"`)
-	s.expect("consume orders -e --schema", `{"id":7,"item":"tea"}`)
-
-	// Connect's configuration, status and offset topics. The source must resume after its last line.
-	s.expect("connector status lines", "PAUSED")
-	s.appendLine("three")
-	s.run("", "connector resume lines")
-	if got, want := s.readUntil("lines", prefix("=three")), []string{"=one", "=two", "=three"}; !slices.Equal(got, want) {
-		t.Errorf("the source wrote %q, want %q", got, want)
+func (s sample) parts() (parts []part) {
+	for _, p := range s.kind.parts {
+		if p.since.level <= s.release.level {
+			parts = append(parts, p)
+		}
 	}
+	return parts
+}
 
-	// The Streams state: a count, and a window that was still open.
-	stop := s.startCounter(counter)
-	s.click("ada", "/", 10, 30)
-	s.click("ada", "/end", 11, 10)
-	if got := s.readUntil("totals", prefix("/end=")); !slices.Contains(got, "/=3") {
-		t.Errorf("totals are %q, want /=3", got)
+func (s sample) advance(running *system, round int) {
+	for _, p := range s.parts() {
+		if p.advance != nil {
+			p.advance(running, round)
+		}
 	}
-	if got, want := s.readUntil("hourly", prefix("ada@10:00=")), []string{"ada@09:00=1", "ada@10:00=3"}; !slices.Equal(got, want) {
-		t.Errorf("hourly counts are %q, want %q", got, want)
+}
+
+// TestWriteSamples creates the samples that have no file yet. It runs only with -write-samples.
+func TestWriteSamples(t *testing.T) {
+	if !*writeSamples {
+		t.Skip("run with -write-samples")
 	}
-	if out := stop(); !strings.Contains(out, "opened totals, has state: true") || !strings.Contains(out, "opened hourly, has state: true") {
-		t.Errorf("the stores on disk were not used:\n%s", out)
+	for _, s := range samples {
+		_, err := os.Stat(s.archive())
+		if err == nil || s.kind == &firstKind {
+			continue
+		}
+		t.Run(s.name(), func(t *testing.T) {
+			s.run(t, func() string { return node.Released(t, s.release.commit) }, func(at place) { s.write(t, at) })
+		})
+	}
+}
+
+func (s sample) write(t *testing.T, at place) {
+	if s.ending == stopped {
+		at.dir = t.TempDir()
+		s.writeStopped(t, at)
+	} else {
+		at.dir = sample{s.release, s.kind, stopped}.unpack(t)
+		running := s.kind.start(t, at)
+		s.advance(running, 1)
+		running.killWithJournal()
+	}
+	found := filesWith(t, at.dir, []string{at.dir, secretWord})
+	if len(found) > 0 {
+		t.Errorf("the sample has a path of this machine, or plaintext of an encrypted log: %q", found)
+	}
+	if !t.Failed() {
+		tar(t, "-czf", s.archive(), "--owner=0", "--group=0", "--numeric-owner", "-C", at.dir, ".")
+	}
+}
+
+func (s sample) writeStopped(t *testing.T, at place) {
+	if s.kind.prepare != nil {
+		s.kind.prepare(t, at)
+	}
+	running := s.kind.start(t, at)
+	for _, p := range s.parts() {
+		if p.write != nil {
+			p.write(running)
+		}
+	}
+	running.stop()
+}
+
+// TestSamplesContinue starts this version on each sample. It must return everything that the release has stored, and
+// compute the right results from further input.
+func TestSamplesContinue(t *testing.T) {
+	for _, s := range samples {
+		t.Run(s.name(), func(t *testing.T) {
+			if s != (sample{latest, &servicesKind, stopped}) {
+				skipShort(t)
+			}
+			s.run(t, func() string { return currentBinary(t) }, func(at place) { s.read(t, at) })
+		})
+	}
+}
+
+func (s sample) read(t *testing.T, at place) {
+	at.dir = s.unpack(t)
+	running := s.kind.start(t, at)
+	round := 1
+	if s.ending == killed {
+		running.expectRecords(map[string]int{journaledTopic: journaledRounds})
+		round = 2
+	}
+	for _, p := range s.parts() {
+		if p.check != nil {
+			p.check(running)
+		}
+	}
+	s.advance(running, round)
+	running.expectLatestFeatures()
+}
+
+// expectLatestFeatures checks that the cluster has reached the level of the latest release without a finalization.
+func (s *system) expectLatestFeatures() {
+	s.expect("cluster status", pendingStatus)
+	s.run("", "topic create features -c confluent.schema.validation.context.name=default")
+	s.run("", "config alter group features -c share.auto.offset.reset=earliest")
+	s.run("tea\n", "produce features")
+	s.expect("consume features -n 1 --group-protocol consumer -g features", "tea")
+}
+
+// TestSamplesRollBack alternates between this version and the latest release. Each must continue from what the other
+// has stored.
+func TestSamplesRollBack(t *testing.T) {
+	released := latest.binary(t)
+	current := currentBinary(t)
+	for _, s := range []sample{{latest, &queriesKind, stopped}, {latest, &recoveredKind, stopped}} {
+		t.Run(s.name(), func(t *testing.T) {
+			dir := s.unpack(t)
+			for i, binary := range []string{current, released, current} {
+				running := s.kind.start(t, place{release: latest, binary: binary, dir: dir})
+				s.advance(running, i+1)
+				running.stop()
+			}
+		})
 	}
 }

@@ -29,8 +29,9 @@ type system struct {
 	dir, binary       string
 	node              *node.Node
 	registry, connect *node.ServiceProcess
-	sql               *node.ServiceProcess // nil unless startThird has started the system
+	sql               *node.ServiceProcess // nil until startSQL
 	mirror            *node.ServiceProcess // usually nil
+	cluster           *node.Cluster        // nil if node is the only node
 }
 
 // start runs binary on the sample in dir, as a node, a Schema Registry and a Connect worker.
@@ -47,36 +48,46 @@ func (s *system) startServices() {
 		"consumer.session.timeout.ms=10000")
 }
 
-// startNode starts only the node. Nothing expires, so that the sample's age does not matter.
+// nodeProperties let nothing expire, so that a sample's age does not matter.
+var nodeProperties = []string{
+	"log.retention.ms=-1", "log.cleaner.delete.retention.ms=3000000000000", "offsets.retention.minutes=2147483647",
+	"group.initial.rebalance.delay.ms=0", "log.message.timestamp.after.max.ms=9223372036854775807",
+	"share.coordinator.state.topic.num.partitions=1",
+	"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=2",
+	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
+}
+
+// startNode starts only the node.
 func startNode(t *testing.T, binary, dir string, flags []string, properties ...string) *system {
 	t.Setenv("MOLDAU_BINARY", binary)
 	t.Chdir(dir) // the connector's file has a relative path
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	t.Cleanup(cancel)
-	for _, property := range append([]string{
-		"log.retention.ms=-1", "log.cleaner.delete.retention.ms=3000000000000", "offsets.retention.minutes=2147483647",
-		"group.initial.rebalance.delay.ms=0", "log.message.timestamp.after.max.ms=9223372036854775807",
-		"share.coordinator.state.topic.num.partitions=1",
-		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=2",
-		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
-	}, properties...) {
-		flags = append(flags, "--set", property)
-	}
+	flags = slices.Concat(flags, node.SetFlags(nodeProperties...), node.SetFlags(properties...))
 	s := &system{t: t, ctx: ctx, dir: dir, binary: binary}
 	s.node = node.Start(t, node.Options{Data: filepath.Join(dir, "data"), Flags: flags})
 	return s
 }
 
-// stop stops the services and the node cleanly.
+// stop stops the services and the nodes cleanly.
 func (s *system) stop() {
 	s.signalServices(syscall.SIGTERM)
-	must(s.t, s.node.Stop())
+	if s.cluster == nil {
+		must(s.t, s.node.Stop())
+		return
+	}
+	for _, id := range s.cluster.Up() {
+		must(s.t, s.cluster.Stop(id))
+	}
 }
 
-// kill kills the services and the node.
+// kill kills the services and the nodes.
 func (s *system) kill() {
 	s.signalServices(syscall.SIGKILL)
 	s.node.Kill()
+	if s.cluster != nil {
+		s.cluster.KillAll()
+	}
 }
 
 // signalServices sends a signal to each service, and waits until it has exited.
@@ -92,21 +103,6 @@ func endService(t *testing.T, service *node.ServiceProcess, signal syscall.Signa
 	must(t, service.Process.Signal(signal))
 	_, err := service.Process.Wait()
 	must(t, err)
-}
-
-// eachEnding runs a test once with a clean stop, and once with a kill.
-func eachEnding(t *testing.T, test func(t *testing.T, end func(*system))) {
-	t.Run("stop", func(t *testing.T) { test(t, (*system).stop) })
-	t.Run("kill", func(t *testing.T) { test(t, (*system).kill) })
-}
-
-// appendLine adds a line to the file that the source connector reads.
-func (s *system) appendLine(line string) {
-	file, err := os.OpenFile("lines.txt", os.O_APPEND|os.O_WRONLY, 0)
-	must(s.t, err)
-	_, err = file.WriteString(line + "\n")
-	must(s.t, err)
-	must(s.t, file.Close())
 }
 
 // run runs a moldau command line with the given input, and returns its output with single spaces
@@ -142,6 +138,15 @@ func (s *system) expect(line, want string) {
 	}
 }
 
+// expectExactly checks the whole output of a command line.
+func (s *system) expectExactly(line, want string) {
+	s.t.Helper()
+	got := s.run("", line)
+	if got != want {
+		s.t.Errorf("moldau %s:\n got %s\nwant %s", line, got, want)
+	}
+}
+
 // await is like expect, but repeats the command until it succeeds with that output.
 func (s *system) await(line, want string) {
 	s.t.Helper()
@@ -170,13 +175,6 @@ func (s *system) client(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// click produces an input record for the Streams application, at a time of day on a fixed date.
-func (s *system) click(user, page string, hour, minute int) {
-	s.t.Helper()
-	record := &kgo.Record{Topic: "clicks", Key: []byte(user), Value: []byte(page), Timestamp: time.Date(2026, 1, 1, hour, minute, 0, 0, time.UTC)}
-	must(s.t, s.client().ProduceSync(s.ctx, record).FirstErr())
-}
-
 // readUntil returns the committed records of a topic as key=value, up to the first one for which
 // last reports true.
 func (s *system) readUntil(topic string, last func(string) bool) (records []string) {
@@ -192,19 +190,10 @@ func (s *system) readUntil(topic string, last func(string) bool) (records []stri
 	return records
 }
 
-// startCounter starts the Streams application. The returned function stops it and returns its output.
-func (s *system) startCounter(binary string) (stop func() string) {
-	s.t.Helper()
-	cmd := exec.CommandContext(s.ctx, binary, s.node.Kafka, "state")
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, os.Stderr
-	must(s.t, cmd.Start())
-	return func() string {
-		s.t.Helper()
-		must(s.t, cmd.Process.Signal(syscall.SIGTERM))
-		must(s.t, cmd.Wait())
-		return out.String()
-	}
+func (s *system) glob(pattern string) []string {
+	paths, err := filepath.Glob(filepath.Join(s.dir, pattern))
+	must(s.t, err)
+	return paths
 }
 
 func prefix(p string) func(string) bool {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
@@ -13,7 +12,7 @@ import (
 // after a restart.
 func TestReleasedDataCanBeTiered(t *testing.T) {
 	skipShort(t)
-	dir, binary := unpack(t, second), node.Binary(t)
+	dir, binary := unpack(t, v02), currentBinary(t)
 	properties := []string{"moldau.store.url=file://" + t.TempDir(), "log.retention.check.interval.ms=100"}
 	s := start(t, binary, dir, properties...)
 	s.tier("payments", 6) // three records and three markers

@@ -4,8 +4,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // TestDelegationTokensContinue covers a valid token, its renewer, and a revoked token.
@@ -18,9 +16,8 @@ func TestDelegationTokensContinue(t *testing.T) {
 		"listener.name.plaintext.plain.sasl.jaas.config=" + login + ` user_root="secret";`,
 		"delegation.token.secret.key=" + strings.Repeat("5a", 16), "super.users=User:root;User:ANONYMOUS",
 	}
-	released := latestRelease(t)
-	eachEnding(t, func(t *testing.T, end func(*system)) {
-		s := startNode(t, released, t.TempDir(), nil, properties...)
+	eachUpgrade(t, func(t *testing.T, u upgrade) {
+		s := startNode(t, u.released, t.TempDir(), nil, properties...)
 		client := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=" + login + ";\n"
 		must(t, os.WriteFile("root.properties", []byte(client), 0o600))
 		s.run("", "token create --save revoked.properties"+asRoot)
@@ -28,9 +25,9 @@ func TestDelegationTokensContinue(t *testing.T) {
 		s.run("", "token create --owner alice --renewer scheduler --save job.properties"+asRoot)
 		s.run("", "acl add --allow alice --operation create --topic results"+asRoot)
 		tokens := s.run("", "token list --show-hmac --format json"+asRoot)
-		end(s)
+		u.end(s)
 
-		s = startNode(t, node.Binary(t), s.dir, nil, properties...)
+		s = startNode(t, u.current, s.dir, nil, properties...)
 		s.expect("token list --show-hmac --format json"+asRoot, tokens)
 		s.run("", "topic create results --command-config job.properties")
 		s.expectFailure("topic create others --command-config job.properties", "uthoriz")

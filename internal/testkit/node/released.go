@@ -13,8 +13,8 @@ import (
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
-// LatestRelease is the commit of version 0.4.0.
-const LatestRelease = "80d7faff"
+// LatestRelease is the commit of version 0.5.0.
+const LatestRelease = "ff7044bad"
 
 // Released returns the path of a commit's binary, bin/releases/COMMIT/moldau. It builds that file
 // if it is missing, which takes minutes. It skips the test if the repository's history does not

@@ -1,5 +1,5 @@
-// Command counter is a Streams application that is written against the API of commit dc31c2af. Do
-// not update it to newer names: it also shows that such programs still compile.
+// Command counter is a Streams application whose state is in the samples. It must compile with the
+// latest release too, and must keep its topology.
 //
 // Usage: counter BROKERS STATE-DIRECTORY
 package main
@@ -26,7 +26,7 @@ func main() {
 	totals := streams.GroupBy(clicks, func(_, page string) string { return page }).Count("totals")
 	streams.MapValues(totals.ToStream(), text).To("totals")
 
-	hourly := streams.CountWindows(clicks.Group().Windowed(streams.Tumbling(time.Hour).OnClose()), "hourly")
+	hourly := streams.CountWindows(clicks.Group().Windowed(streams.Tumbling(time.Hour).Suppress()), "hourly")
 	streams.Map(hourly.ToStream(), func(w streams.Windowed[string], n int64) (string, string) {
 		return w.Key + "@" + w.Start.UTC().Format("15:04"), text(n)
 	}).To("hourly")
