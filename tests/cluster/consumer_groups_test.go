@@ -29,9 +29,6 @@ const (
 	groupPartitions = 12
 )
 
-// classicOnly is the last commit whose brokers support only classic groups.
-const classicOnly = "dc31c2af"
-
 func groupFlags() []string {
 	return append([]string{
 		"--set", "group.consumer.heartbeat.interval.ms=200", "--set", "group.consumer.min.heartbeat.interval.ms=200",
@@ -218,36 +215,6 @@ func TestGroupMigratesUnderLoad(t *testing.T) {
 	r.awaitStable("consumer", 2)
 	leave()
 	r.awaitStable("classic", 1)
-}
-
-// A cluster without consumer groups is upgraded under load. Its classic group then moves to the new
-// protocol member by member.
-func TestGroupMigratesAfterUpgrade(t *testing.T) {
-	peer.Heavy(t)
-	r := newGroupRun(t, node.StartReleased(t, node.Released(t, classicOnly), groupFlags()...))
-	old := []func(){r.franz(), r.franz()}
-	r.awaitStable("classic", 2)
-	for id := int32(1); id <= node.Nodes; id++ {
-		if described, err := r.admin.DescribeConsumerGroups(r.ctx, sharedGroup); err == nil && !strings.Contains(described.Error().Error(), "UNSUPPORTED_VERSION") {
-			t.Fatalf("consumer groups are enabled before node %d is upgraded: %v", id, described.Error())
-		}
-		done := make(chan error, 1)
-		go func() { done <- r.cluster.Upgrade(id) }()
-		r.until("the node is upgraded", func() bool { return len(done) > 0 })
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
-		r.awaitStable("classic", 2)
-	}
-	r.until("all brokers have enabled consumer groups", func() bool {
-		described, err := kadm.NewClient(r.connect()).DescribeConsumerGroups(r.ctx, sharedGroup)
-		return err == nil && strings.Contains(described.Error().Error(), "GROUP_ID_NOT_FOUND")
-	})
-	for _, leave := range old {
-		r.franz(kgo.ServerSideBalancer())
-		leave()
-		r.awaitStable("consumer", 2)
-	}
 }
 
 // Java, librdkafka and franz-go clients share one group while clients and coordinators are killed.

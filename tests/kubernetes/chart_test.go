@@ -188,7 +188,7 @@ func TestChartLifecycle(t *testing.T) {
 	t.Log("upgrade from the latest release")
 	installed := r.Get("pod/moldau-console-0", "{.spec.serviceAccountName}")
 	r.chart, r.image = chartDir, r.CurrentImage(t)
-	if err := r.apply("finalizeLevel=4"); err == nil || !strings.Contains(err.Error(), "in a separate upgrade") {
+	if err := r.apply("finalizeLevel=5"); err == nil || !strings.Contains(err.Error(), "in a separate upgrade") {
 		t.Fatalf("a finalization together with a new image: %v", err)
 	}
 	// With this flag, Helm ignores the defaults of the new chart.
@@ -197,9 +197,9 @@ func TestChartLifecycle(t *testing.T) {
 		t.Errorf("the upgrade moved a service to the account %s", account)
 	}
 	load.Progress()
-	r.moldau("cluster status", "finalization of level 4 is pending")
-	r.deploy("finalizeLevel=4")
-	r.moldau("cluster status", ", level 4")
+	r.moldau("cluster status", "finalization of level 5 is pending")
+	r.deploy("finalizeLevel=5")
+	r.moldau("cluster status", ", level 5")
 	r.moldau("config describe broker 1", "604800000")
 	if _, brokers := r.metadata(client...); strings.Count(brokers, "/"+Zone) != 3 {
 		t.Errorf("the brokers are %s, want three in the rack %s", brokers, Zone)
@@ -294,7 +294,7 @@ external: {type: NodePort, nodePort: %d, hosts: [%s, %[2]s, %[2]s]}
 
 	t.Log("add the services and a host name")
 	nodes := r.pods("moldau-0", "moldau-1", "moldau-2")
-	r.deploy("tls.extraHosts={kafka.example.com},finalizeLevel=4",
+	r.deploy("tls.extraHosts={kafka.example.com},finalizeLevel=5",
 		"services.registry.enabled=true,services.registry.replicas=2,services.rest.enabled=true,services.rest.replicas=2",
 		"services.connect.enabled=true,services.console.enabled=true,services.sql.enabled=true,services.balancer.enabled=true")
 	r.checkServices(trusted, password)

@@ -79,13 +79,13 @@ func operatorUpgrades(t *testing.T, o operated, image string) {
 		t.Errorf("the pods have the images %v", images)
 	}
 	const levels = "{.status.level}/{.status.pendingLevel}"
-	o.Await(o.object(), levels, "3/4")
-	o.set("finalizeLevel", "4")
-	o.Await(o.object(), levels, "4/")
+	o.Await(o.object(), levels, "4/5")
+	o.set("finalizeLevel", "5")
+	o.Await(o.object(), levels, "5/")
 	state, err := o.admin().Levels(t.Context())
 	must(t, err)
-	if state.Level == nil || *state.Level != 4 {
-		t.Error("the brokers do not report level 4")
+	if state.Level == nil || *state.Level != 5 {
+		t.Error("the brokers do not report level 5")
 	}
 }
 

@@ -18,8 +18,8 @@ import (
 // childPorts holds the ports of the services that each node of moldau cluster init runs.
 var childPorts = map[string]string{"console": "8080", "registry": "8081", "connect": "8083", "sql": "8088"}
 
-// onHosts reports whether the primary cluster has the set-up of moldau cluster init. Otherwise the run
-// has an upgrade from a release without that set-up.
+// onHosts reports whether the primary cluster has the set-up of moldau cluster init. A run with an
+// upgrade has standalone services on one host instead, so that it can upgrade them separately.
 func (c *company) onHosts() bool { return c.network != nil }
 
 // serverAddress returns the address at which all processes reach the database and the store.

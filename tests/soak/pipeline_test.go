@@ -43,7 +43,7 @@ func (c *company) startPipeline() {
 	}
 	if *plant {
 		c.say("losing the first payment of partition 0 before any consumer has read it")
-		c.run(p, current+"/moldau topic purge shop.public.payments --partition 0 --before 1") // the release has no such command
+		c.run(p, "moldau topic purge shop.public.payments --partition 0 --before 1")
 	}
 
 	c.writeFile("queries.sql", strings.ReplaceAll(queries, "~", "`"))

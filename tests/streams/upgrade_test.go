@@ -15,15 +15,29 @@ import (
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
-// TestRollingUpgrade replaces two instances of version 0.2.0 one after the other, while rows
-// change within their groups, windows are open and a join holds unmatched records.
-func TestRollingUpgrade(t *testing.T) {
+// TestRollingUpgrade replaces two instances of the latest release one after the other.
+func TestRollingUpgrade(t *testing.T) { upgradeInstances(t, node.LatestRelease, rolling) }
+
+// TestUpgradeFromVersion02 covers the state of a release that stored no headers.
+func TestUpgradeFromVersion02(t *testing.T) { upgradeInstances(t, "dc31c2af", fullStop) }
+
+// upgradeKind is the order in which an upgrade stops and starts the instances.
+type upgradeKind int
+
+const (
+	rolling upgradeKind = iota
+	fullStop
+)
+
+// upgradeInstances replaces two instances of a release while rows change within their groups, windows are open and a
+// join holds unmatched records.
+func upgradeInstances(t *testing.T, commit string, kind upgradeKind) {
 	peer.Heavy(t)
-	source, err := filepath.Abs(filepath.Join("testdata", "regroup", "main.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	previous, current := node.Build(t, node.ReleasedSource(t, "dc31c2af"), source), node.Build(t, ".", source)
+	const source = "testdata/regroup/main.go"
+	// The program of version 0.5.0 uses only names that version 0.2.0 has too.
+	releasedSource := filepath.Join(node.ReleasedSource(t, "ff7044bad"), "tests/streams", source)
+	previous := node.Build(t, node.ReleasedSource(t, commit), releasedSource)
+	current := node.Build(t, ".", source)
 	c := newCluster(t)
 	c.create(4, nil, "in", "other", "counts", "windows", "unmatched")
 
@@ -83,8 +97,13 @@ func TestRollingUpgrade(t *testing.T) {
 	a, b := t.TempDir(), t.TempDir()
 	stopA, stopB := start(previous, a), start(previous, b)
 	stopA()
+	if kind == fullStop {
+		stopB()
+	}
 	stopA = start(current, a)
-	stopB()
+	if kind == rolling {
+		stopB()
+	}
 	stopB = start(current, b)
 	if wrong := update(100, early); wrong > 0 {
 		t.Errorf("%d updates of the current release have a wrong count", wrong)

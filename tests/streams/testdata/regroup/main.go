@@ -1,5 +1,5 @@
-// Command regroup is a Streams application that is written against the API of commit dc31c2af, so
-// that two releases can run it in one group. It prints a line when it processes its first record.
+// Command regroup is a Streams application that must keep its topology, because it continues the state
+// of earlier releases. It prints a line when it processes its first record.
 package main
 
 import (
@@ -25,7 +25,7 @@ func main() {
 		Add:    func(_, _ string, n int64) int64 { working(); return n + 1001 },
 		Remove: func(_, _ string, n int64) int64 { return n - 1 },
 	}).To("counts")
-	streams.CountWindows(in.Group().Windowed(streams.Tumbling(time.Hour).OnClose()), "windows").To("windows")
+	streams.CountWindows(in.Group().Windowed(streams.Tumbling(time.Hour).Suppress()), "windows").To("windows")
 	other := streams.From(b, "other", streams.String{}, streams.String{})
 	streams.JoinStreams(in, other, "join", streams.Within(time.Second), streams.Left(func(l string, _ *string) string { return l })).To("unmatched")
 	topology, err := b.Build()
