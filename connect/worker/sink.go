@@ -263,7 +263,8 @@ func (s *sinkRun) revoked(_ context.Context, _ *kgo.Client, gone map[string][]in
 // lost handles partitions that another task may already own. The task restarts if that is the only way
 // to keep their records from being written.
 func (s *sinkRun) lost(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
-	if s.uncommitted() && (s.partitionCloser() == nil || s.lease.addWriters(0) > 0) {
+	_, closesPartitions := s.to.(sdk.PartitionCloser)
+	if s.uncommitted() && (!closesPartitions || s.lease.addWriters(0) > 0) {
 		s.lease.interrupt(errEvicted)
 	}
 	now := s.Clock.Mono()
@@ -291,22 +292,11 @@ func (s *sinkRun) closePartitions(gone map[string][]int32) {
 		}
 	}
 	s.mu.Unlock()
-	if closePartitions := s.partitionCloser(); closePartitions != nil {
+	if closer, ok := s.to.(sdk.PartitionCloser); ok {
 		s.sinkMu.Lock()
 		defer s.sinkMu.Unlock()
-		closePartitions(tps)
+		closer.ClosePartitions(tps)
 	}
-}
-
-// partitionCloser returns the sink's method that discards the records of partitions, or nil.
-func (s *sinkRun) partitionCloser() func([]sdk.TopicPartition) {
-	switch to := s.to.(type) {
-	case sdk.PartitionCloser:
-		return to.ClosePartitions
-	case interface{ Lost([]sdk.TopicPartition) }: // the deprecated sdk.Partitions
-		return to.Lost
-	}
-	return nil
 }
 
 // forget clears the pending offsets so that closing the client does not flush again.

@@ -20,7 +20,7 @@ type slowSink struct {
 
 func (s *slowSink) Put(context.Context, []sdk.Record) error { return nil }
 func (s *slowSink) Close() error                            { return nil }
-func (s *slowSink) Lost([]sdk.TopicPartition)               { s.calls.Add(1) }
+func (s *slowSink) ClosePartitions([]sdk.TopicPartition)    { s.calls.Add(1) }
 func (s *slowSink) Flush(context.Context) (map[sdk.TopicPartition]int64, error) {
 	s.calls.Add(1)
 	<-s.release

@@ -10,7 +10,6 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/partition/replica"
-	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
@@ -24,7 +23,7 @@ type TopicConfig struct {
 	Settings Settings
 }
 
-// Config configures a Manager. All fields must be set unless they are deprecated or their comments allow otherwise.
+// Config configures a Manager. All fields must be set unless their comments allow otherwise.
 type Config struct {
 	NodeID int32
 	Shards int
@@ -81,22 +80,4 @@ type Config struct {
 	Probe probe.Open
 	// Life cancels all waits when the node terminates. If it is nil, waits are never canceled.
 	Life *life.Life
-
-	// NewCoordinator returns the constructor of the state machine for the partitions of an
-	// internal topic, or nil. It is called only for topics that are not in Coordinators.
-	//
-	// Deprecated: Set New in a [coord.Kind] in Coordinators.
-	NewCoordinator func(topic string) func() coord.Machine
-	// LoadBytes is the read size for loading the coordinators of NewCoordinator.
-	//
-	// Deprecated: Set LoadBytes in a [coord.Kind] in Coordinators.
-	LoadBytes int
-	// CommitTimeout is how long the coordinators of NewCoordinator wait for a commit.
-	//
-	// Deprecated: Set CommitTimeout in a [coord.Kind] in Coordinators.
-	CommitTimeout time.Duration
-	// Compression is the codec of the records that the coordinators of NewCoordinator write.
-	//
-	// Deprecated: Set Codec in a [coord.Kind] in Coordinators.
-	Compression batch.Codec
 }

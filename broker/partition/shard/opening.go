@@ -148,7 +148,7 @@ func (m *Manager) assignShard(img *metaimage.Image, part *logdir.Partition, mach
 	h.part.Store(part)
 	h.settings.Store(m.settings[topic])
 	part.Bind(s, h.key)
-	if kind := m.cfg.coordinatorKind(topic); kind != nil {
+	if kind := m.cfg.Coordinators.Of(topic); kind != nil {
 		// The coordinator uses the image that makes it the leader. An older image may not contain
 		// the topics that its log refers to.
 		hc, err := newHostedCoordinator(s, h, kind, m.next.Load, m.loader)

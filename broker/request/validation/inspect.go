@@ -200,8 +200,3 @@ func shorten(text string) string {
 	}
 	return strings.ToValidUTF8(text, "?")
 }
-
-// Admit calls inspect.
-//
-// Deprecated: Payload checks wait for their turns in Connection.Submit.
-func (*Check) Admit(inspect func()) { inspect() }

@@ -21,8 +21,8 @@ var Population = []string{
 var (
 	// excludedPackages contains a test double, and the metrics of consumer lag.
 	excludedPackages = []string{"broker/cluster/quorum/quorumtest", "broker/coordinator/group/behind"}
-	// excludedFiles contains aliases that the broker does not use, and metrics.
-	excludedFiles = []string{"deprecated.go", "stats.go"}
+	// excludedFiles contains the files with metrics.
+	excludedFiles = []string{"stats.go"}
 	// excludedFunctions contains the methods that only describe a value.
 	excludedFunctions = []string{"String", "Error", "Kind"}
 	// excludedCallees contains the last elements of the import paths of texts, logging, assertions,

@@ -34,11 +34,6 @@ type leakChecks struct {
 	list []endedProcess
 }
 
-// Spared returns 0.
-//
-// Deprecated: No goroutine may outlive its process.
-func (w *World) Spared() int64 { return 0 }
-
 // label assigns the calling goroutine and its future descendants to a process.
 func label(name string) {
 	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(mark.Label, name)))

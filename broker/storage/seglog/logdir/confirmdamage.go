@@ -23,16 +23,6 @@ func inSegment(s *segment, err error) error {
 	return err
 }
 
-// Confirm returns found if Isolate confirms it, and otherwise nil.
-//
-// Deprecated: Use [Partition.Isolate].
-func (p *Partition) Confirm(found error, _ int32) error {
-	if p.Isolate(found) {
-		return found
-	}
-	return nil
-}
-
 // Verify checks the batches that plan allows, including their records, as Read and the client
 // together would. It blocks on disk I/O. It returns the same errors as Read, and an ErrCorrupt can
 // be passed to Isolate.

@@ -2,7 +2,6 @@ package logdir
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"testing"
 
@@ -10,8 +9,8 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 )
 
-// Confirm reports corruption only for bad bytes in the segment that the error identifies.
-func TestConfirm(t *testing.T) {
+// Isolate confirms corruption only for bad bytes in the segment that the error identifies.
+func TestIsolateConfirms(t *testing.T) {
 	w := newWorld(t, memfs.New(), nil)
 	w.open()
 	defer func() {
@@ -34,8 +33,8 @@ func TestConfirm(t *testing.T) {
 		"an error without a place": ErrCorrupt, "another error": inSegment(segs[0], ErrOutOfRange),
 	}
 	for name, err := range whole {
-		if got := l.p.Confirm(err, 0); got != nil {
-			t.Errorf("%s: %v", name, got)
+		if l.p.Isolate(err) {
+			t.Errorf("%s is confirmed as corruption", name)
 		}
 	}
 	// plan reads all of one segment.
@@ -52,14 +51,14 @@ func TestConfirm(t *testing.T) {
 	if err = cmp.Or(err, f.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if got := l.p.Verify(plan(0)); l.p.Confirm(got, 0) == nil {
+	if got := l.p.Verify(plan(0)); !l.p.Isolate(got) {
 		t.Errorf("batches with a wrong byte: %v, which is not confirmed", got)
 	}
-	if got := l.p.Confirm(at(segs[0].base), 0); !errors.Is(got, ErrCorrupt) {
-		t.Errorf("a segment with a wrong byte: %v", got)
+	if !l.p.Isolate(at(segs[0].base)) {
+		t.Error("a segment with a wrong byte is not confirmed as corrupt")
 	}
-	if got := l.p.Confirm(at(segs[1].base), 0); got != nil {
-		t.Errorf("the one after it: %v", got)
+	if l.p.Isolate(at(segs[1].base)) {
+		t.Error("the next segment is confirmed as corrupt")
 	}
 	if got := l.p.Verify(plan(1)); got != nil {
 		t.Errorf("those after it: %v", got)

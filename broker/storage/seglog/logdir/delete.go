@@ -372,8 +372,3 @@ func (d *Dir) remove(g *removal) error {
 	}
 	return nil
 }
-
-// SetAside is the former name of MarkStray.
-//
-// Deprecated: use MarkStray.
-func (d *Dir) SetAside(p *Partition) (path string, err error) { return d.MarkStray(p) }

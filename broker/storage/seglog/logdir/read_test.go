@@ -127,7 +127,7 @@ func TestReadOfAWrongHeader(t *testing.T) {
 		plan := unknownPlan(0, 2, 60, true)
 		plan.Epochs = 10
 		for range 2 {
-			if e, err := l.p.Read(plan); !errors.Is(err, ErrCorrupt) || l.p.Confirm(err, plan.Epochs) == nil {
+			if e, err := l.p.Read(plan); !errors.Is(err, ErrCorrupt) || !l.p.Isolate(err) {
 				t.Errorf("byte %d, %+v: %+v, %v, want %v", wrong.at, plan, e, err, ErrCorrupt)
 			}
 			// If the plan has the positions, the read does not follow the headers.
@@ -425,7 +425,7 @@ func TestTimestampsOverAWrongOffset(t *testing.T) {
 		for _, wrong := range []int64{b.first + 1, b.first - 1, b.first ^ 1<<40} {
 			write(wrong)
 			found, err := l.p.OffsetForTimestamp(now+b.first, 0, end)
-			if !errors.Is(err, ErrCorrupt) || l.p.Confirm(err, 0) == nil {
+			if !errors.Is(err, ErrCorrupt) || !l.p.Isolate(err) {
 				t.Errorf("batch at %d claims %d: found %+v, %v", b.first, wrong, found, err)
 			}
 			if found, err := l.p.MaxTimestampOffset(0, end); err == nil && found != latest || err != nil && !errors.Is(err, ErrCorrupt) {
