@@ -16,10 +16,7 @@ import (
 // table. It adds the node's static properties as the lowest layer.
 type validator struct{ static config.Map }
 
-var (
-	_ controller.ConfigValidator      = validator{}
-	_ controller.GroupConfigValidator = validator{}
-)
+var _ controller.ConfigValidator = validator{}
 
 func (validator) ValidateGroup(name, value string) error { return config.ValidateGroup(name, value) }
 

@@ -188,6 +188,10 @@ type ConfigValidator interface {
 	ValidateBrokerSet(before, after BrokerSettings) error
 	// ValidateBrokerChange returns an error if the setting cannot be changed while brokers run.
 	ValidateBrokerChange(name string, all bool) error
+	// ValidateGroup checks one setting of a group.
+	ValidateGroup(name, value string) error
+	// ValidateGroupSet checks that a group's settings are consistent and within the brokers' limits.
+	ValidateGroupSet(group, defaultBroker Settings) error
 	// Merge returns the value after SET, APPEND or SUBTRACT. current is nil if this layer does not
 	// set the value.
 	Merge(typ metaimage.ResourceType, name string, current *string, op kmsg.IncrementalAlterConfigOp, operand string) (string, error)

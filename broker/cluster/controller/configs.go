@@ -290,7 +290,7 @@ func (x *decisionBuilder) edited(r metaimage.Resource, e configEdit) (*string, *
 	case metaimage.ResourceTopic:
 		err = x.m.cfg.Configs.ValidateTopic(e.name, value)
 	case metaimage.ResourceGroup:
-		err = x.groupValidator().ValidateGroup(e.name, value)
+		err = x.m.cfg.Configs.ValidateGroup(e.name, value)
 	default:
 		err = x.m.cfg.Configs.ValidateBroker(e.name, value, r.Name == "")
 	}

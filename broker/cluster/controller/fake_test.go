@@ -47,6 +47,21 @@ func (table) ValidateTopic(name, value string) error {
 	return nil
 }
 
+func (table) ValidateGroup(name, _ string) error {
+	if !strings.HasPrefix(name, "consumer.") {
+		return errors.New("unknown group config " + name)
+	}
+	return nil
+}
+
+func (table) ValidateGroupSet(group, _ Settings) error {
+	interval, _ := group.Get("consumer.heartbeat.interval.ms")
+	if timeout, ok := group.Get("consumer.session.timeout.ms"); ok && timeout == interval {
+		return errors.New("the session timeout equals the heartbeat interval")
+	}
+	return nil
+}
+
 func (table) ValidateTopicChange(name string) error {
 	if name == "moldau.durability" {
 		return &ConfigError{kafka.ErrInvalidRequest, name + " is fixed at creation."}

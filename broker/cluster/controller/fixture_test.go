@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"errors"
 	"maps"
 	"strings"
 	"testing"
@@ -217,19 +216,4 @@ func (v fullTable) TopicPolicy(s TopicSettings) TopicPolicy {
 	p.Tiered, p.DeleteOnDisable = v.get(s, configTiered, "") == "true", v.get(s, configDeleteOnDisable, "") == "true"
 	p.Compact = strings.Contains(v.get(s, "cleanup.policy", ""), "compact")
 	return p
-}
-
-func (fullTable) ValidateGroup(name, _ string) error {
-	if !strings.HasPrefix(name, "consumer.") {
-		return errors.New("unknown group config " + name)
-	}
-	return nil
-}
-
-func (fullTable) ValidateGroupSet(group, _ Settings) error {
-	interval, _ := group.Get("consumer.heartbeat.interval.ms")
-	if timeout, ok := group.Get("consumer.session.timeout.ms"); ok && timeout == interval {
-		return errors.New("the session timeout equals the heartbeat interval")
-	}
-	return nil
 }

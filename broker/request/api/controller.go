@@ -24,6 +24,8 @@ type Quorum interface {
 	DispatchFor(by *quota.Payer, req kmsg.Request, reply func(kmsg.Response)) bool
 	// Gone reports that the connection of a broker's session has closed.
 	Gone(broker int32, epoch int64)
+	// Fence stops the controller if its log precedes the recovery in a term, and reports whether it does.
+	Fence(recovery uint64) bool
 }
 
 // ControllerHandler serves the controller listener. It implements server.Handler.

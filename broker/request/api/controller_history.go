@@ -9,12 +9,6 @@ import (
 	"github.com/moldau/moldau/broker/request/server"
 )
 
-// fencer is an optional interface of a Quorum.
-type fencer interface {
-	// Fence stops the controller if its log precedes the recovery in a term, and reports whether it does.
-	Fence(recovery uint64) bool
-}
-
 // exchangeHistory responds to the history ID with which a node starts each connection. A node of a
 // later history stops this controller, which may be unable to reach any other controller of that history.
 func (h *ControllerHandler) exchangeHistory(c *server.Conn, may *access.Permissions, r *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) {
@@ -27,8 +21,7 @@ func (h *ControllerHandler) exchangeHistory(c *server.Conn, may *access.Permissi
 	if c.Unproven || !may.MayCluster(acl.ClusterAction) {
 		return
 	}
-	q, ok := h.quorum.(fencer)
-	if ok && theirs.Term > 0 {
-		q.Fence(uint64(theirs.Term))
+	if theirs.Term > 0 {
+		h.quorum.Fence(uint64(theirs.Term))
 	}
 }

@@ -20,6 +20,8 @@ type fakeQuorum struct{ gone []session }
 func (*fakeQuorum) DispatchFor(*quota.Payer, kmsg.Request, func(kmsg.Response)) bool { return false }
 func (q *fakeQuorum) Gone(broker int32, epoch int64)                                 { q.gone = append(q.gone, session{broker, epoch}) }
 
+func (*fakeQuorum) Fence(uint64) bool { return false }
+
 // A broker that has reconnected is not reported as gone when its old connection closes.
 func TestBrokerIsGoneWithItsNewestConnection(t *testing.T) {
 	q := &fakeQuorum{}

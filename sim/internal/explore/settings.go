@@ -26,6 +26,8 @@ func (settings) ValidateTopicSet(controller.TopicSettings) error                
 func (settings) ValidateBroker(string, string, bool) error                      { return errNoSetting }
 func (settings) ValidateBrokerSet(_, _ controller.BrokerSettings) error         { return errNoSetting }
 func (settings) ValidateBrokerChange(string, bool) error                        { return errNoSetting }
+func (settings) ValidateGroup(string, string) error                             { return errNoSetting }
+func (settings) ValidateGroupSet(_, _ controller.Settings) error                { return errNoSetting }
 func (settings) CreationSettings(controller.TopicSettings) []controller.Setting { return nil }
 func (settings) DescribeTopic(controller.TopicSettings) []controller.DescribedSetting {
 	return nil

@@ -32,6 +32,8 @@ func (settings) ValidateTopicSet(controller.TopicSettings) error        { return
 func (settings) ValidateBroker(string, string, bool) error              { return nil }
 func (settings) ValidateBrokerSet(_, _ controller.BrokerSettings) error { return nil }
 func (settings) ValidateBrokerChange(string, bool) error                { return nil }
+func (settings) ValidateGroup(string, string) error                     { return nil }
+func (settings) ValidateGroupSet(_, _ controller.Settings) error        { return nil }
 func (settings) CreationSettings(controller.TopicSettings) []controller.Setting {
 	return nil
 }
