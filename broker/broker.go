@@ -32,6 +32,7 @@ import (
 	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/broker/remote/backup"
 	"github.com/moldau/moldau/broker/remote/tier"
+	"github.com/moldau/moldau/broker/request/access"
 	"github.com/moldau/moldau/broker/request/api"
 	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/broker/request/validation"
@@ -107,8 +108,8 @@ type Broker struct {
 	holder       *published.Holder
 	quorum       *quorum.Quorum
 	controller   *server.Server
-	access       *api.Access
-	logins       *api.Logins
+	access       *access.Access
+	logins       *access.Logins
 	tls          *tlsnet.Layer
 	salted       sasl.Memo                        // caches salted passwords for authenticating to other nodes
 	published    atomic.Pointer[published.Holder] // holder, for goroutines that may run before holder is set
@@ -148,7 +149,7 @@ type Broker struct {
 	smallBatches  status.SmallBatches
 
 	waits        *waits.Board
-	tenants      api.Tenants
+	tenants      access.Tenants
 	pendingUsage pendingUsage
 	placements   *placements // directory assignments not yet sent to the controller
 
@@ -225,7 +226,7 @@ func New(cfg Config) (*Broker, error) {
 	}
 	b.listenerGate.mistaken = b.onMistakenIdentity
 	b.kinds = append(coordinatorKinds(cfg.Settings, &cfg.Tuning, b.producersFencedBelow, b.fail), cfg.Tuning.Coordinators...)
-	b.access = api.NewAccess(api.AccessConfig{
+	b.access = access.New(access.Config{
 		Authorize: cfg.Settings.Authorize, SuperUsers: cfg.Settings.SuperUsers, AllowUnspoken: cfg.Settings.AllowUnspoken, Notice: cfg.Notice, Newest: b.imageIfAny,
 	})
 	var err error

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/request/api"
+	"github.com/moldau/moldau/broker/request/access"
 	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -25,7 +25,7 @@ type listenerGate struct {
 	mistaken func(*raftmeta.Mistaken)
 	// mayJoin reports whether a caller may act as a node of the cluster.
 	mayJoin func(acl.Caller) bool
-	logins  *api.Logins
+	logins  *access.Logins
 
 	mu      sync.Mutex
 	handler server.Handler // nil until the controller runs

@@ -75,8 +75,8 @@ func checkSecurity(set *config.Broker, s *Security) error {
 }
 
 // newLogins creates the authentication state for all listeners.
-func (b *Broker) newLogins() (*api.Logins, error) {
-	cfg := api.LoginsConfig{Of: map[string]config.Login{}, Clock: b.cfg.Clock, Entropy: b.cfg.Entropy, Events: b.cfg.Events, Image: b.imageIfAny, Notice: b.cfg.Notice, MayJoin: b.mayJoin}
+func (b *Broker) newLogins() (*access.Logins, error) {
+	cfg := access.LoginsConfig{Of: map[string]config.Login{}, Clock: b.cfg.Clock, Entropy: b.cfg.Entropy, Events: b.cfg.Events, Image: b.imageIfAny, Notice: b.cfg.Notice, MayJoin: b.mayJoin}
 	cfg.CheckAccount = b.checkAccount
 	cfg.TokenSecret = b.cfg.Settings.Tokens().Secret
 	if b.cfg.Security != nil {
@@ -96,7 +96,7 @@ func (b *Broker) newLogins() (*api.Logins, error) {
 		}
 		cfg.Of[l.Name] = login
 	}
-	return api.NewLogins(cfg), nil
+	return access.NewLogins(cfg, api.NewSASLDecoder()), nil
 }
 
 // imageIfAny returns the current metadata image, or nil if there is none yet.

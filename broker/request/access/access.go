@@ -14,14 +14,14 @@ import (
 
 // Access authorizes requests against the cluster's ACLs. It is safe for concurrent use.
 type Access struct {
-	cfg AccessConfig
+	cfg Config
 
 	mu   sync.Mutex // serializes compilation
 	last atomic.Pointer[compiled]
 }
 
-// AccessConfig configures authorization.
-type AccessConfig struct {
+// Config configures authorization.
+type Config struct {
 	// Authorize enables ACL enforcement. If it is false, all requests are allowed.
 	Authorize bool
 	// SuperUsers may perform every operation. AllowUnspoken allows access to resources that have no
@@ -42,14 +42,14 @@ type compiled struct {
 }
 
 // New returns an Access.
-func New(cfg AccessConfig) *Access { return &Access{cfg: cfg} }
+func New(cfg Config) *Access { return &Access{cfg: cfg} }
 
 // Enabled reports whether the node has an authorizer.
-func Enabled(a *Access) bool { return a != nil && a.cfg.Authorize }
+func (a *Access) Enabled() bool { return a != nil && a.cfg.Authorize }
 
 // authorizer returns the authorizer for the ACLs of an image. A nil result allows everything.
 func (a *Access) authorizer(img *metaimage.Image) *acl.Authorizer {
-	if !Enabled(a) {
+	if !a.Enabled() {
 		return nil
 	}
 	if c := a.last.Load(); c != nil && c.img.SameRules(img) {
@@ -75,11 +75,11 @@ type Permissions struct {
 }
 
 // OfConn returns the permissions of a connection's client under the newest ACLs.
-func OfConn(a *Access, c *server.Conn, img func() *metaimage.Image) Permissions {
+func (a *Access) OfConn(c *server.Conn, img func() *metaimage.Image) Permissions {
 	if a == nil || c.Trusted || !a.cfg.Authorize && a.cfg.Notice == nil {
 		return Permissions{}
 	}
-	r := OfCaller(a, c.Caller(), img())
+	r := a.OfCaller(c.Caller(), img())
 	if a.cfg.Notice != nil {
 		r.trail = &auditTrail{to: a.cfg.Notice}
 	}
@@ -88,18 +88,18 @@ func OfConn(a *Access, c *server.Conn, img func() *metaimage.Image) Permissions 
 
 // MayAct reports whether a caller may act as a node of the cluster.
 func (a *Access) MayAct(who acl.Caller, img *metaimage.Image) bool {
-	if !Enabled(a) {
+	if !a.Enabled() {
 		return true
 	}
 	if img == nil { // a cluster that is being bootstrapped has no ACLs yet
 		return slices.Contains(a.cfg.SuperUsers, who.Principal)
 	}
-	r := OfCaller(a, who, img)
+	r := a.OfCaller(who, img)
 	return r.MayCluster(acl.ClusterAction)
 }
 
 // OfCaller returns the permissions of a caller.
-func OfCaller(a *Access, who acl.Caller, img *metaimage.Image) Permissions {
+func (a *Access) OfCaller(who acl.Caller, img *metaimage.Image) Permissions {
 	rules := img
 	if a.cfg.Newest != nil {
 		if newest := a.cfg.Newest(); newest != nil {

@@ -7,7 +7,4 @@
 //
 // The decisions depend only on the connection, the request, the metadata image and the clock. The
 // package does not call shards, coordinators or the controller.
-//
-// Package api exports Access, Logins and Tenants as aliases, which makes their methods public. Their
-// internal operations are therefore functions.
 package access

@@ -31,7 +31,7 @@ func allowsGroups(img *metaimage.Image) bool {
 }
 
 // AssignsGroups reports whether the clients of some listener get user groups. l may be nil.
-func AssignsGroups(l *Logins, img *metaimage.Image) bool {
+func (l *Logins) AssignsGroups(img *metaimage.Image) bool {
 	if l == nil || !allowsGroups(img) {
 		return false
 	}

@@ -91,7 +91,7 @@ func (l *TenantLimiter) AdmitMember(req *server.Request) error {
 	isNew := !c.Admitted
 	c.Admitted = true
 	t := l.Tenants.At(img).Of(c.Principal)
-	if t != nil && t.Name != c.Tenant && Enabled(l.Access) && l.Access.MayAct(c.Caller(), img) {
+	if t != nil && t.Name != c.Tenant && l.Access.Enabled() && l.Access.MayAct(c.Caller(), img) {
 		t = nil // replication must not depend on a tenant's limits
 	}
 	if t == nil || t.Name != c.Tenant {

@@ -50,7 +50,7 @@ func revokesToken(r kmsg.Request) bool {
 
 // ChangeToken authorizes and audits a request that changes a token. submit sends the request to the
 // controller.
-func ChangeToken(l *Logins, c *server.Conn, may *Permissions, img *metaimage.Image, r kmsg.Request, submit func() kmsg.Response) kmsg.Response {
+func (l *Logins) ChangeToken(c *server.Conn, may *Permissions, img *metaimage.Image, r kmsg.Request, submit func() kmsg.Response) kmsg.Response {
 	if code := l.checkTokenChange(c, may, img, r); code != kafka.ErrNone {
 		return tokenError(r, c.Principal, code)
 	}
@@ -138,7 +138,7 @@ func (l *Logins) tokenIDOf(img *metaimage.Image, r kmsg.Request) string {
 }
 
 // DescribeTokens returns the tokens that the caller may see, with their HMACs.
-func DescribeTokens(l *Logins, c *server.Conn, may *Permissions, img *metaimage.Image, r *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
+func (l *Logins) DescribeTokens(c *server.Conn, may *Permissions, img *metaimage.Image, r *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeDelegationTokenResponse()
 	switch {
 	case !mayManageTokens(c) || may.boundByGroups():

@@ -8,7 +8,6 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/request/access"
 	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
@@ -86,7 +85,7 @@ func (h *Handler) apiVersions(req *server.Request, r *kmsg.ApiVersionsRequest) k
 	resp.ApiKeys = h.rules.apiKeys()
 	img := h.cfg.Manager.Image()
 	h.rules.addFeatures(r, resp, img)
-	if usergroups.Marked(&r.UnknownTags) && access.AssignsGroups(h.cfg.Logins, img) {
+	if usergroups.Marked(&r.UnknownTags) && h.cfg.Logins.AssignsGroups(img) {
 		usergroups.Mark(&resp.UnknownTags)
 	}
 	if backupapi.HasDrill(&r.UnknownTags) && isDrill(img) {

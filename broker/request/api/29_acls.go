@@ -21,9 +21,9 @@ func (h *Handler) describeACLs(_ *server.Request, r *kmsg.DescribeACLsRequest) k
 	return describeACLs(h.cfg.Access, h.cfg.Manager.Image(), r)
 }
 
-func describeACLs(a *Access, img *metaimage.Image, r *kmsg.DescribeACLsRequest) kmsg.Response {
+func describeACLs(a *access.Access, img *metaimage.Image, r *kmsg.DescribeACLsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeACLsResponse()
-	if !access.Enabled(a) {
+	if !a.Enabled() {
 		resp.ErrorCode, resp.ErrorMessage = int16(kafka.ErrSecurityDisabled), ptr(noAuthorizer)
 		return resp
 	}
@@ -64,7 +64,7 @@ func describeACLs(a *Access, img *metaimage.Image, r *kmsg.DescribeACLsRequest) 
 
 // alterACLs handles CreateAcls and DeleteAcls (keys 30 and 31).
 func (h *Handler) alterACLs(req *server.Request, r kmsg.Request) kmsg.Response {
-	if !access.Enabled(h.cfg.Access) {
+	if !h.cfg.Access.Enabled() {
 		return errorresponse.New(r, kafka.ErrSecurityDisabled, noAuthorizer)
 	}
 	return h.forwardFor(req, r)

@@ -3,7 +3,6 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/request/access"
 	"github.com/moldau/moldau/broker/request/server"
 )
 
@@ -20,10 +19,10 @@ func changesToken(key int16) bool {
 // changeToken handles CreateDelegationToken, RenewDelegationToken and ExpireDelegationToken.
 func (h *Handler) changeToken(req *server.Request, r kmsg.Request) kmsg.Response {
 	may := h.accessFor(req)
-	return access.ChangeToken(h.cfg.Logins, req.Conn, &may, h.cfg.Manager.Image(), r, func() kmsg.Response { return h.forwardFor(req, r) })
+	return h.cfg.Logins.ChangeToken(req.Conn, &may, h.cfg.Manager.Image(), r, func() kmsg.Response { return h.forwardFor(req, r) })
 }
 
 func (h *Handler) describeTokens(req *server.Request, r *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
 	may := h.accessFor(req)
-	return access.DescribeTokens(h.cfg.Logins, req.Conn, &may, h.cfg.Manager.Image(), r)
+	return h.cfg.Logins.DescribeTokens(req.Conn, &may, h.cfg.Manager.Image(), r)
 }

@@ -61,3 +61,9 @@ func quotaMatches(r *kmsg.DescribeClientQuotasRequest, entity []metarecord.Quota
 	}
 	return !r.Strict || len(entity) == len(r.Components)
 }
+
+// AddressRate returns the connection creation quota of an address in connections per second, or 0
+// if there is none.
+func (h *Handler) AddressRate(img *metaimage.Image, host string) float64 {
+	return h.quotas.AddressRate(img, host)
+}

@@ -11,7 +11,6 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/policy/quota"
-	"github.com/moldau/moldau/broker/request/access"
 	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
 )
@@ -107,7 +106,7 @@ func (h *ControllerHandler) handleEnvelope(req *server.Request, e *kmsg.Envelope
 	}
 	host, _ := netip.AddrFromSlice(e.ClientHostAddress)
 	who.Host = host.String()
-	may := access.OfCaller(h.access, who, h.image())
+	may := h.access.OfCaller(who, h.image())
 	resp := h.serveAuthorized(req, &may, &quota.Payer{User: who.Principal.Name, ClientID: client}, inner)
 	if resp == nil {
 		return nil

@@ -37,15 +37,15 @@ type ControllerHandler struct {
 	rules     *ruleTable
 	quorum    Quorum
 	image     func() *metaimage.Image
-	access    *Access
-	logins    *Logins
+	access    *access.Access
+	logins    *access.Logins
 
 	mu    sync.Mutex
 	conns map[session]*server.Conn // the connection of each session's latest heartbeat
 }
 
 // NewController returns a ControllerHandler.
-func NewController(nodeID int32, clusterID string, q Quorum, image func() *metaimage.Image, access *Access, logins *Logins) *ControllerHandler {
+func NewController(nodeID int32, clusterID string, q Quorum, image func() *metaimage.Image, access *access.Access, logins *access.Logins) *ControllerHandler {
 	return &ControllerHandler{
 		nodeID: nodeID, clusterID: clusterID, guard: newGuard(),
 		rules: controllerRules(), quorum: q, image: image, access: access, logins: logins, conns: map[session]*server.Conn{},
@@ -102,7 +102,7 @@ func (h *ControllerHandler) Serve(req *server.Request) (server.Body, bool, error
 		return nil, false, err
 	}
 	defer h.gate.leave(n)
-	may := access.OfConn(h.access, req.Conn, h.image)
+	may := h.access.OfConn(req.Conn, h.image)
 	payer := &quota.Payer{User: req.Conn.Principal.Name, ClientID: string(req.ClientID)}
 	if may.MayCluster(acl.ClusterAction) {
 		may.Exempt() // a broker, which could forward a request for any principal
@@ -127,7 +127,7 @@ func (h *ControllerHandler) Serve(req *server.Request) (server.Body, bool, error
 // record the resources, so they must run even for a caller that is allowed everything.
 func (h *ControllerHandler) prepareAudit(may *access.Permissions, key int16) {
 	if may.Audited() { // discard the check for whether the caller is a broker
-		may.RestartAudit(access.Enabled(h.access) && h.rules.byKey[key].changes())
+		may.RestartAudit(h.access.Enabled() && h.rules.byKey[key].changes())
 	}
 }
 
@@ -135,7 +135,7 @@ func (h *ControllerHandler) prepareAudit(may *access.Permissions, key int16) {
 // request. Without an authorizer every caller may act as a broker, so the client ID decides. A
 // caller that forges the client ID could equally send an envelope with another principal.
 func (h *ControllerHandler) fromBroker(req *server.Request) bool {
-	return req.Conn.Trusted || access.Enabled(h.access) || string(req.ClientID) == kafka.BrokerClientID
+	return req.Conn.Trusted || h.access.Enabled() || string(req.ClientID) == kafka.BrokerClientID
 }
 
 // serveAuthorized authorizes a request and handles the permitted parts. It returns nil if the
@@ -173,19 +173,19 @@ func (h *ControllerHandler) handle(req *server.Request, may *access.Permissions,
 	case *kmsg.DescribeACLsRequest:
 		return describeACLs(h.access, h.image(), r)
 	case *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest:
-		if !access.Enabled(h.access) {
+		if !h.access.Enabled() {
 			return errorresponse.New(r, kafka.ErrSecurityDisabled, noAuthorizer)
 		}
 	case *kmsg.DescribeDelegationTokenRequest:
 		if req.Key == keyEnvelope { // brokers describe tokens themselves
 			return errorresponse.New(r, kafka.ErrInvalidRequest, "")
 		}
-		own := access.OfConn(h.access, req.Conn, h.image) // ClusterAction does not allow reading the HMACs
-		return access.DescribeTokens(h.logins, req.Conn, &own, h.image(), r)
+		own := h.access.OfConn(req.Conn, h.image) // ClusterAction does not allow reading the HMACs
+		return h.logins.DescribeTokens(req.Conn, &own, h.image(), r)
 	case *kmsg.CreateDelegationTokenRequest, *kmsg.RenewDelegationTokenRequest, *kmsg.ExpireDelegationTokenRequest:
 		if req.Key != keyEnvelope { // otherwise the broker has authorized the request
-			own := access.OfConn(h.access, req.Conn, h.image)
-			return access.ChangeToken(h.logins, req.Conn, &own, h.image(), r, func() kmsg.Response { return h.dispatch(req, by, r) })
+			own := h.access.OfConn(req.Conn, h.image)
+			return h.logins.ChangeToken(req.Conn, &own, h.image(), r, func() kmsg.Response { return h.dispatch(req, by, r) })
 		}
 	case *kmsg.BrokerHeartbeatRequest:
 		h.recordHeartbeat(req.Conn, session{r.BrokerID, r.BrokerEpoch})

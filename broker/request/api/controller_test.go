@@ -50,7 +50,7 @@ func TestBrokersPayNoQuota(t *testing.T) {
 	}{
 		{client: kafka.BrokerClientID, want: true}, {client: "admin"}, {client: "admin", trusted: true, want: true}, {client: "other", authorizes: true, want: true},
 	} {
-		h := NewController(1, "c", &fakeQuorum{}, nil, NewAccess(AccessConfig{Authorize: c.authorizes}), nil)
+		h := NewController(1, "c", &fakeQuorum{}, nil, access.New(access.Config{Authorize: c.authorizes}), nil)
 		if got := h.fromBroker(&server.Request{Conn: &server.Conn{Trusted: c.trusted}, ClientID: []byte(c.client)}); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
@@ -83,10 +83,10 @@ func TestOnlyNodesFenceAController(t *testing.T) {
 	} {
 		q := &fencedQuorum{}
 		image := func() *metaimage.Image { return metaimage.New("c") }
-		h := NewController(1, "c", q, image, NewAccess(AccessConfig{Authorize: c.authorize}), nil)
+		h := NewController(1, "c", q, image, access.New(access.Config{Authorize: c.authorize}), nil)
 		req := &kmsg.ApiVersionsRequest{Version: 5, ClusterID: &c.cluster}
 		historyid.ID{Term: 7, Random: 1}.SetOn(&req.UnknownTags)
-		may := access.OfConn(h.access, c.conn, image)
+		may := h.access.OfConn(c.conn, image)
 		h.exchangeHistory(c.conn, &may, req, &kmsg.ApiVersionsResponse{})
 		if q.term != c.want {
 			t.Errorf("%s: fenced with term %d, want %d", name, q.term, c.want)

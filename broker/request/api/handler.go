@@ -78,11 +78,11 @@ type Config struct {
 	// for Kafka's limit. A transaction that ends in this epoch needs a new producer ID.
 	ProducerEpochLast int16
 	// Access authorizes requests. If it is nil, all requests are allowed.
-	Access *Access
+	Access *access.Access
 	// Logins authenticates clients. If it is nil, no listener requires SASL.
-	Logins *Logins
+	Logins *access.Logins
 	// Tenants tracks the tenants' usage. If it is nil, the Handler tracks only its own connections.
-	Tenants *Tenants
+	Tenants *access.Tenants
 	// Keys holds the node's encryption keys. It may be nil.
 	Keys *seal.Keys
 	// Encryption manages the keys for clients. If it is nil, those requests fail.
@@ -162,7 +162,7 @@ type Handler struct {
 // New returns a Handler.
 func New(cfg Config) *Handler {
 	if cfg.Tenants == nil {
-		cfg.Tenants = &Tenants{}
+		cfg.Tenants = &access.Tenants{}
 	}
 	budgets := make(map[*logdir.Dir]*dirBudgets, len(cfg.Dirs))
 	for _, d := range cfg.Dirs {
@@ -297,7 +297,7 @@ func (h *Handler) serveAuthorized(req *server.Request, r kmsg.Request, serve fun
 
 // accessFor returns the client's current permissions.
 func (h *Handler) accessFor(req *server.Request) access.Permissions {
-	return access.OfConn(h.cfg.Access, req.Conn, h.cfg.Manager.Image)
+	return h.cfg.Access.OfConn(req.Conn, h.cfg.Manager.Image)
 }
 
 // malformed returns the error that closes a connection whose request cannot be decoded.
@@ -322,7 +322,7 @@ func forwarded() serveFunc { return on((*Handler).forwardFor) }
 func (h *Handler) forwardFor(req *server.Request, r kmsg.Request) kmsg.Response {
 	defer req.Waited(req.Now())
 	img := h.cfg.Manager.Image()
-	wanted := access.Enabled(h.cfg.Access) || h.quotas.LimitsOf(img).Mutations() || changesToken(r.Key())
+	wanted := h.cfg.Access.Enabled() || h.quotas.LimitsOf(img).Mutations() || changesToken(r.Key())
 	if !wanted || img.Level() < metaimage.LevelSecurity { // older controllers do not support Envelope
 		return h.forward(r)
 	}

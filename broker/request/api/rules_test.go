@@ -85,7 +85,7 @@ func TestConcurrencyLimitedRequests(t *testing.T) {
 // The metadata log contains all users' credentials, so fetching it requires ClusterAction.
 func TestMetadataLogIsForNodes(t *testing.T) {
 	eve := acl.Caller{Principal: acl.User("eve"), Host: "10.0.0.1"}
-	unprivileged := access.OfCaller(NewAccess(AccessConfig{Authorize: true}), eve, metaimage.New("c"))
+	unprivileged := access.New(access.Config{Authorize: true}).OfCaller(eve, metaimage.New("c"))
 	for _, key := range []int16{keyFetch, 59} {
 		authorize := controllerRules().byKey[key].authorize
 		req := kmsg.RequestForKey(key)
