@@ -19,7 +19,7 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/moldau/moldau/sim/internal/scenario"
+	"github.com/moldau/moldau/sim/internal/harness"
 )
 
 // exitBroken is the exit status of a broken run.
@@ -36,7 +36,7 @@ func main() {
 		once.Do(func() { abort(reason + "\n\n" + stacks()) })
 	}
 	nudge(options.Reduction.Nudge)
-	done, err := scenario.Run(options)
+	done, err := harness.Run(options)
 	if lines := json.NewEncoder(os.Stdout); err == nil {
 		err = errors.Join(lines.Encode(map[string]any{"record": done.Record}), lines.Encode(map[string]any{"done": done}))
 	}

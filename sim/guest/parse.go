@@ -9,11 +9,12 @@ import (
 
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/internal/simhook/simcore"
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // parse reads the parameters. Its errors list the valid values.
-func parse(getenv func(string) string) (o scenario.Options, err error) {
+func parse(getenv func(string) string) (o harness.Options, err error) {
 	number := func(name string, bits int) uint64 {
 		text := strings.TrimSpace(getenv(name))
 		n, convErr := strconv.ParseUint(text, 10, bits)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/inventory"
 	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/internal/search"
@@ -59,7 +60,7 @@ func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 	}
 	var marks []string
 	for _, m := range source.Marks {
-		marks = append(marks, scenario.StatePrefix+m.Name)
+		marks = append(marks, harness.StatePrefix+m.Name)
 	}
 	slices.Sort(marks)
 	writeComparison(out, slices.Compact(marks), sample, blind, guided)
@@ -133,7 +134,7 @@ func writeComparison(out io.Writer, marks []string, sample, blind, guided *searc
 	row("blind", blind)
 	row("guided", guided)
 	for _, name := range rarest {
-		fmt.Fprintf(out, "  %s: blind %d, guided %d\n", strings.TrimPrefix(name, scenario.StatePrefix), blind.Reached[name], guided.Reached[name])
+		fmt.Fprintf(out, "  %s: blind %d, guided %d\n", strings.TrimPrefix(name, harness.StatePrefix), blind.Reached[name], guided.Reached[name])
 	}
 	blindTimes, _ := blind.Count(rarest)
 	guidedTimes, _ := guided.Count(rarest)

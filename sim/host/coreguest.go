@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
@@ -14,12 +15,12 @@ import (
 
 // buildGuests builds the guests that the scenarios need. The result core is nil if none of them
 // runs in the core guest, and is also the result guest if all do.
-func buildGuests(ctx context.Context, c engine.Config, scenarios []scenario.Scenario) (guest, core *engine.Guest, err error) {
+func buildGuests(ctx context.Context, c engine.Config, scenarios []harness.Scenario) (guest, core *engine.Guest, err error) {
 	if hasCoreGuest(c) && slices.ContainsFunc(scenarios, runsInCore) {
 		small := c
-		small.Tags = []string{scenario.CoreTag}
+		small.Tags = []string{harness.CoreTag}
 		core, err = engine.Build(ctx, small)
-		needsFull := slices.ContainsFunc(scenarios, func(s scenario.Scenario) bool { return !runsInCore(s) })
+		needsFull := slices.ContainsFunc(scenarios, func(s harness.Scenario) bool { return !runsInCore(s) })
 		if err != nil || !needsFull {
 			return core, core, err
 		}
@@ -34,7 +35,7 @@ func hasCoreGuest(c engine.Config) bool {
 	return c.Engine == engine.Native && len(c.Tags) == 0 && len(c.Replace) == 0
 }
 
-func runsInCore(s scenario.Scenario) bool { return !s.Libraries }
+func runsInCore(s harness.Scenario) bool { return !s.Libraries }
 
 // guestOf returns the guest that runs a job.
 func (r *runner) guestOf(j job) *engine.Guest {
@@ -46,8 +47,8 @@ func (r *runner) guestOf(j job) *engine.Guest {
 }
 
 // scenariosOf returns the scenarios that the jobs run.
-func scenariosOf(jobs []job) []scenario.Scenario {
-	return slices.DeleteFunc(scenario.All(), func(s scenario.Scenario) bool {
+func scenariosOf(jobs []job) []harness.Scenario {
+	return slices.DeleteFunc(scenario.All(), func(s harness.Scenario) bool {
 		return !slices.ContainsFunc(jobs, func(j job) bool { return j.scenario == s.Name })
 	})
 }

@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/sim/internal/engine"
-	"github.com/moldau/moldau/sim/internal/scenario"
+	"github.com/moldau/moldau/sim/internal/harness"
 )
 
 // TestCoreGuestOmitsLibraries protects the time of the first `make sim`.
 func TestCoreGuestOmitsLibraries(t *testing.T) {
-	list := exec.Command("go", "list", "-deps", "-tags", "moldau_sim,"+scenario.CoreTag, guestPackage)
+	list := exec.Command("go", "list", "-deps", "-tags", "moldau_sim,"+harness.CoreTag, guestPackage)
 	list.Dir = root
 	packages, err := list.CombinedOutput()
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/sim/internal/engine"
-	"github.com/moldau/moldau/sim/internal/scenario"
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/search"
 )
 
@@ -51,7 +51,7 @@ func TestReplayHasFeaturesOnlyWhereTheyApply(t *testing.T) {
 
 // Only the sample selects the marks, and the ratio is per CPU time.
 func TestComparison(t *testing.T) {
-	rare, common, never := scenario.StatePrefix+"rare", scenario.StatePrefix+"common", scenario.StatePrefix+"never"
+	rare, common, never := harness.StatePrefix+"rare", harness.StatePrefix+"common", harness.StatePrefix+"never"
 	sample := &search.Tally{Reached: map[string]int{rare: 1, common: 9}}
 	blind := &search.Tally{CPUSeconds: 60, Reached: map[string]int{rare: 2, common: 1}}
 	guided := &search.Tally{CPUSeconds: 120, Reached: map[string]int{rare: 14, common: 99, never: 5}}

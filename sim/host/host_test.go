@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
 )
@@ -140,7 +141,7 @@ func TestDurationIsObeyed(t *testing.T) {
 }
 
 func TestSpreadGivesEachSeedOneScenario(t *testing.T) {
-	o := &options{seeds: []uint64{1, 2, 3}, scenarios: []scenario.Scenario{{Name: "a"}, {Name: "b"}}}
+	o := &options{seeds: []uint64{1, 2, 3}, scenarios: []harness.Scenario{{Name: "a"}, {Name: "b"}}}
 	names := func() (text string) {
 		for _, j := range o.jobsOf() {
 			text += j.scenario
@@ -165,7 +166,7 @@ func TestFewSeedsCoverAllKinds(t *testing.T) {
 		for i := range seeds {
 			seen[o.scenarioOf(i, seeds)] = true
 		}
-		cluster := slices.IndexFunc(o.scenarios, func(s scenario.Scenario) bool { return s.Name == "cluster" })
+		cluster := slices.IndexFunc(o.scenarios, func(s harness.Scenario) bool { return s.Name == "cluster" })
 		several := 0
 		for _, s := range o.scenarios[cluster:] {
 			if seen[s.Name] {
@@ -273,7 +274,7 @@ func TestHuntResumes(t *testing.T) {
 	if err != nil || len(made) != 5 {
 		t.Fatal(made, err)
 	}
-	o := &options{seeds: []uint64{1, 2, 3, 4, 5, 6, 7}, scenarios: []scenario.Scenario{{Name: "mixed"}}, duration: time.Minute}
+	o := &options{seeds: []uint64{1, 2, 3, 4, 5, 6, 7}, scenarios: []harness.Scenario{{Name: "mixed"}}, duration: time.Minute}
 	for _, c := range []struct {
 		on       engine.Kind
 		duration time.Duration

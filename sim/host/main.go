@@ -24,7 +24,6 @@ var commands = map[string]func(ctx context.Context, o *options, out io.Writer) (
 	"run":         runSeeds,
 	"ci":          runCI,
 	"regressions": runRegressions,
-	"corpus":      runRegressions, // the former name
 	"compare":     runCompare,
 	"determinism": runDeterminism,
 	"hunt":        runHunt,

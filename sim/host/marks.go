@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/sim/internal/bounds"
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/inventory"
-	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // reportMarks lists the marks in the source below root that no run hit.
@@ -18,7 +18,7 @@ func (t *tally) reportMarks(out io.Writer, root string) {
 		fmt.Fprintln(out, err)
 		return
 	}
-	missed := slices.DeleteFunc(slices.Clone(source.Marks), func(m inventory.Site) bool { return t.marks[scenario.StatePrefix+m.Name] > 0 })
+	missed := slices.DeleteFunc(slices.Clone(source.Marks), func(m inventory.Site) bool { return t.marks[harness.StatePrefix+m.Name] > 0 })
 	slices.SortFunc(missed, func(a, b inventory.Site) int { return strings.Compare(a.Name, b.Name) })
 	fmt.Fprintf(out, "rare states: %d of %d reached\n", len(source.Marks)-len(missed), len(source.Marks))
 	for _, m := range missed {

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/sim/internal/bounds"
-	"github.com/moldau/moldau/sim/internal/scenario"
+	"github.com/moldau/moldau/sim/internal/harness"
 )
 
 func TestSweepListsUnreachedMarks(t *testing.T) {
 	sweep := newTally()
-	sweep.marks[scenario.StatePrefix+"cleaner.key-map-full"] = 1
+	sweep.marks[harness.StatePrefix+"cleaner.key-map-full"] = 1
 	var out strings.Builder
 	sweep.reportMarks(&out, "../..")
 	text := out.String()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/sim/internal/engine"
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenario"
 	"github.com/moldau/moldau/sim/plant"
 )
@@ -26,7 +27,7 @@ const (
 // options holds the command-line options.
 type options struct {
 	seeds     []uint64
-	scenarios []scenario.Scenario
+	scenarios []harness.Scenario
 	named     bool // -scenario was given
 	spread    bool // each seed runs only one of the scenarios, in rotation
 	duration  time.Duration
@@ -139,7 +140,7 @@ func (o *options) applyPlant(names *string) error {
 	if p.Scenario == "" {
 		return fmt.Errorf("plant %s has no scenario: choose one with -scenario", p.Name)
 	}
-	if *names != "" && *names != "all" && currentName(*names) != currentName(p.Scenario) {
+	if *names != "" && *names != "all" && *names != p.Scenario {
 		return fmt.Errorf("-scenario %s: the scenario of plant %s is %s", *names, p.Name, p.Scenario)
 	}
 	if *names = p.Scenario; !strings.Contains(o.guest, p.Options("")) { // a scenario file already has them
@@ -172,7 +173,7 @@ func (o *options) supportedBy(command string) error {
 
 // ignoresFeatures reports whether the option features is set, and no selected scenario uses it.
 func (o *options) ignoresFeatures() bool {
-	return strings.Contains(o.guest, "features=") && !slices.ContainsFunc(o.scenarios, func(s scenario.Scenario) bool { return s.Name == "everything" })
+	return strings.Contains(o.guest, "features=") && !slices.ContainsFunc(o.scenarios, func(s harness.Scenario) bool { return s.Name == "everything" })
 }
 
 // durationOf returns the duration for the seed with the given index. With -spread, the duration

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/replay"
-	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
 // output is the parsed output of a guest.
@@ -21,7 +21,7 @@ type output struct {
 	hash    string // hash of all lines except the record and its rounds, which describe the other lines
 	ops     int    // number of operations in the history
 	record  replay.Record
-	done    *scenario.Done
+	done    *harness.Done
 	history []byte // the unmodified history lines
 }
 

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/moldau/moldau/sim/internal/scenario"
+	"github.com/moldau/moldau/sim/internal/harness"
 )
 
 // rotation returns the scenarios among which a sweep spreads its seeds. Each appears as often as its
 // weight, at even distances, so that a short sweep has the same shares as a long one.
-func rotation(scenarios []scenario.Scenario) []scenario.Scenario {
+func rotation(scenarios []harness.Scenario) []harness.Scenario {
 	list := slices.Clone(scenarios)
 	for _, s := range scenarios {
 		for i, n := s.Weight-1, len(list); i > 0; i-- {
@@ -21,7 +21,7 @@ func rotation(scenarios []scenario.Scenario) []scenario.Scenario {
 
 // heaviestFirst sorts the jobs of a spread sweep for a search that may end before its first rotation does.
 // The scenarios of weight 1 come last in each rotation, because most of them replay one situation.
-func heaviestFirst(jobs []job, scenarios []scenario.Scenario) []job {
+func heaviestFirst(jobs []job, scenarios []harness.Scenario) []job {
 	weights, runs, due := map[string]int{}, map[string]int{}, map[job]float64{}
 	for _, s := range scenarios {
 		weights[s.Name] = max(s.Weight, 1)

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/sim/internal/scenario"
+	"github.com/moldau/moldau/sim/internal/harness"
 )
 
 func TestRotationSpreadsWeightsEvenly(t *testing.T) {
 	got := ""
-	for _, s := range rotation([]scenario.Scenario{{Name: "a"}, {Name: "b"}, {Name: "c"}, {Name: "d"}, {Name: "e"}, {Name: "X", Weight: 3}}) {
+	for _, s := range rotation([]harness.Scenario{{Name: "a"}, {Name: "b"}, {Name: "c"}, {Name: "d"}, {Name: "e"}, {Name: "X", Weight: 3}}) {
 		got += s.Name
 	}
 	if want := "abXcdXeX"; got != want {
@@ -18,7 +18,7 @@ func TestRotationSpreadsWeightsEvenly(t *testing.T) {
 }
 
 func TestShortSearchStartsWithTheHeaviestScenarios(t *testing.T) {
-	o := options{spread: true, seeds: randomSeeds(12), scenarios: []scenario.Scenario{{Name: "a"}, {Name: "X", Weight: 3}, {Name: "Y", Weight: 2}}}
+	o := options{spread: true, seeds: randomSeeds(12), scenarios: []harness.Scenario{{Name: "a"}, {Name: "X", Weight: 3}, {Name: "Y", Weight: 2}}}
 	got := ""
 	for _, j := range heaviestFirst(o.jobsOf(), o.scenarios) {
 		got += j.scenario

@@ -9,18 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/sim/internal/scenario"
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/plant"
 )
-
-// currentName returns the current name of a scenario. It returns an unknown name unchanged.
-func currentName(name string) string {
-	s, err := scenario.Find(name)
-	if err != nil {
-		return name
-	}
-	return s.Name
-}
 
 // runScenarios implements `make sim-scenarios`, which shows whether each scenario is worth keeping.
 func runScenarios(ctx context.Context, o *options, out io.Writer) (int, error) {
@@ -59,7 +50,7 @@ type contributions struct {
 func newContributions(plants []plant.Plant) *contributions {
 	c := &contributions{plants: map[string]int{}, reachedBy: map[string]map[string]bool{}}
 	for _, p := range plants {
-		c.plants[currentName(p.Scenario)]++
+		c.plants[p.Scenario]++
 	}
 	return c
 }
@@ -85,7 +76,7 @@ func (c *contributions) ownMarks(name string) []string {
 }
 
 // report prints a line for each scenario, and then the scenarios that add nothing.
-func (c *contributions) report(out io.Writer, scenarios []scenario.Scenario) {
+func (c *contributions) report(out io.Writer, scenarios []harness.Scenario) {
 	var redundant []string
 	for _, s := range scenarios {
 		own := c.ownMarks(s.Name)

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/records"
 	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
@@ -30,7 +32,7 @@ func AnyCodec(draw *rand.Rand) records.Codec {
 }
 
 // IdempotentProducer draws an idempotent producer, which retries requests that got no response.
-func IdempotentProducer(draw *rand.Rand, topics []*workload.Topic) workload.Producer {
+func IdempotentProducer(draw *rand.Rand, topics []*actor.Topic) workload.Producer {
 	return workload.Producer{
 		Topics: topics, Acks: -1, Idempotent: true, Codec: AnyCodec(draw), RecordsMax: 1 + draw.IntN(8), ValueBytes: 1 << (4 + draw.IntN(8)),
 		PartsMax: 1 + draw.IntN(4), InFlight: 1 + draw.IntN(5), Every: Pace(draw), Timeout: ClientTimeout, GiveUp: draw.IntN(60),
@@ -39,7 +41,7 @@ func IdempotentProducer(draw *rand.Rand, topics []*workload.Topic) workload.Prod
 }
 
 // PlainProducer draws a producer without idempotence.
-func PlainProducer(draw *rand.Rand, topics []*workload.Topic) workload.Producer {
+func PlainProducer(draw *rand.Rand, topics []*actor.Topic) workload.Producer {
 	return workload.Producer{
 		Topics: topics, Acks: OneOf[int16](draw, -1, -1, 1, 0), Repeats: draw.IntN(4) == 0, Codec: AnyCodec(draw), RecordsMax: 1 + draw.IntN(6),
 		ValueBytes: 1 << (4 + draw.IntN(10)), PartsMax: 1 + draw.IntN(3), InFlight: 1 + draw.IntN(4), Every: Pace(draw), Timeout: ClientTimeout, GiveUp: draw.IntN(40),
@@ -47,7 +49,7 @@ func PlainProducer(draw *rand.Rand, topics []*workload.Topic) workload.Producer 
 }
 
 // Consumer draws a consumer without a fetch session.
-func Consumer(draw *rand.Rand, topics []*workload.Topic) workload.Consumer {
+func Consumer(draw *rand.Rand, topics []*actor.Topic) workload.Consumer {
 	return workload.Consumer{
 		Topics: topics, Polls: draw.IntN(2) == 0, Committed: draw.IntN(2) == 0, MinBytes: int32(1 + draw.IntN(200)), MaxBytes: int32(1 << (9 + draw.IntN(9))),
 		MaxWait: 200 * time.Millisecond, Every: Pace(draw), Timeout: ClientTimeout, Lookups: 150, Seeks: draw.IntN(60),
@@ -55,7 +57,7 @@ func Consumer(draw *rand.Rand, topics []*workload.Topic) workload.Consumer {
 }
 
 // SessionConsumer draws a consumer with a fetch session and shadow fetches.
-func SessionConsumer(draw *rand.Rand, topics []*workload.Topic) workload.Consumer {
+func SessionConsumer(draw *rand.Rand, topics []*actor.Topic) workload.Consumer {
 	return workload.Consumer{
 		Topics: topics, Sessions: true, MinBytes: 1, MaxWait: 100 * time.Millisecond, Every: 2 * Pace(draw), Timeout: ClientTimeout,
 		Lookups: 50, Seeks: draw.IntN(30),
@@ -63,7 +65,7 @@ func SessionConsumer(draw *rand.Rand, topics []*workload.Topic) workload.Consume
 }
 
 // Member draws a member of a group.
-func Member(draw *rand.Rand, group string, topics []*workload.Topic) workload.Member {
+func Member(draw *rand.Rand, group string, topics []*actor.Topic) workload.Member {
 	return workload.Member{
 		Group: group, Topics: topics, Session: 6 * time.Second, Rebalance: 6 * time.Second, Every: Pace(draw), Timeout: ClientTimeout,
 		Deaths: draw.IntN(15), Leaves: draw.IntN(15), Away: time.Duration(1+draw.IntN(9)) * time.Second,
@@ -71,29 +73,29 @@ func Member(draw *rand.Rand, group string, topics []*workload.Topic) workload.Me
 }
 
 // Clients returns a Plan.Clients function that draws a set of clients, and adds more.
-func Clients(draw *rand.Rand, set func(*rand.Rand, []*workload.Topic) []workload.Actor, more ...workload.Actor) func([]*workload.Topic) []workload.Actor {
-	return func(topics []*workload.Topic) []workload.Actor { return append(set(draw, topics), more...) }
+func Clients(draw *rand.Rand, set func(*rand.Rand, []*actor.Topic) []actor.Actor, more ...actor.Actor) func([]*actor.Topic) []actor.Actor {
+	return func(topics []*actor.Topic) []actor.Actor { return append(set(draw, topics), more...) }
 }
 
 // Writer draws one idempotent producer.
-func Writer(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
-	return []workload.Actor{IdempotentProducer(draw, topics)}
+func Writer(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
+	return []actor.Actor{IdempotentProducer(draw, topics)}
 }
 
 // SlowWriter draws one producer with little traffic, for scenarios that need the topics only for a history.
-func SlowWriter(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+func SlowWriter(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 	producer := IdempotentProducer(draw, topics)
 	producer.Every, producer.ValueBytes = time.Second, 16
-	return []workload.Actor{producer}
+	return []actor.Actor{producer}
 }
 
 // WritersAndReader draws both kinds of producers and a consumer.
-func WritersAndReader(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
-	return []workload.Actor{IdempotentProducer(draw, topics), PlainProducer(draw, topics), Consumer(draw, topics)}
+func WritersAndReader(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
+	return []actor.Actor{IdempotentProducer(draw, topics), PlainProducer(draw, topics), Consumer(draw, topics)}
 }
 
 // ClusterClients draws the usual clients of a cluster.
-func ClusterClients(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+func ClusterClients(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 	return append(WritersAndReader(draw, topics), SessionConsumer(draw, topics), Member(draw, "g", topics))
 }
 
@@ -104,20 +106,20 @@ func SecondAdmin(a workload.Admin) workload.Admin {
 }
 
 // WriterAndReader draws the smallest set of clients.
-func WriterAndReader(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
-	return []workload.Actor{IdempotentProducer(draw, topics), Consumer(draw, topics)}
+func WriterAndReader(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
+	return []actor.Actor{IdempotentProducer(draw, topics), Consumer(draw, topics)}
 }
 
 // Prober returns a producer that measures when appends resume. It sends single records with a short
 // timeout.
-func Prober(topics ...*workload.Topic) workload.Producer {
+func Prober(topics ...*actor.Topic) workload.Producer {
 	return workload.Producer{
 		Topics: topics, Acks: -1, RecordsMax: 1, ValueBytes: 16, PartsMax: 1, InFlight: 1, Every: 60 * time.Millisecond, Timeout: 400 * time.Millisecond, Hasty: true,
 	}
 }
 
 // Transformer draws a member of a group that works in transactions.
-func Transformer(draw *rand.Rand, inputs, outputs []*workload.Topic) workload.Transformer {
+func Transformer(draw *rand.Rand, inputs, outputs []*actor.Topic) workload.Transformer {
 	in := Member(draw, "g", inputs)
 	in.Deaths, in.Leaves = draw.IntN(8), draw.IntN(8)
 	return workload.Transformer{
@@ -133,15 +135,15 @@ func Transformer(draw *rand.Rand, inputs, outputs []*workload.Topic) workload.Tr
 func ControllerAddress(id int32) string { return fmt.Sprintf("n%d:%d", id, world.ControllerPort) }
 
 // MetadataReader returns a client that reads the metadata log from the nodes with the lowest IDs.
-func MetadataReader(controllers int) workload.MetadataReader {
-	r := workload.MetadataReader{Every: 100 * time.Millisecond, Timeout: 300 * time.Millisecond}
+func MetadataReader(controllers int) operations.MetadataReader {
+	r := operations.MetadataReader{Every: 100 * time.Millisecond, Timeout: 300 * time.Millisecond}
 	for id := int32(1); id <= int32(controllers); id++ {
-		r.Controllers = append(r.Controllers, workload.Controller{Node: id, Address: ControllerAddress(id)})
+		r.Controllers = append(r.Controllers, operations.Controller{Node: id, Address: ControllerAddress(id)})
 	}
 	return r
 }
 
 // Neighbour draws a consumer that fetches from its own rack.
-func Neighbour(draw *rand.Rand, topics []*workload.Topic, rack string) workload.Neighbour {
+func Neighbour(draw *rand.Rand, topics []*actor.Topic, rack string) workload.Neighbour {
 	return workload.Neighbour{Topics: topics, Rack: rack, MaxBytes: int32(1 << (9 + draw.IntN(9))), MaxWait: 100 * time.Millisecond, Every: Pace(draw) / 2, Timeout: ClientTimeout}
 }

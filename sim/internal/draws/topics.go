@@ -5,14 +5,14 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // SyncedTopics draws n topics with unlimited retention and durability sync.
-func SyncedTopics(draw *rand.Rand, n int) []workload.TopicSpec { return Synced(Topics(draw, n)) }
+func SyncedTopics(draw *rand.Rand, n int) []actor.TopicSpec { return Synced(Topics(draw, n)) }
 
 // Synced gives topics the durability sync.
-func Synced(specs []workload.TopicSpec) []workload.TopicSpec {
+func Synced(specs []actor.TopicSpec) []actor.TopicSpec {
 	for i := range specs {
 		specs[i].Durability = history.DurabilitySync
 	}
@@ -20,7 +20,7 @@ func Synced(specs []workload.TopicSpec) []workload.TopicSpec {
 }
 
 // ReplicatedTopics draws n topics with unlimited retention and the given replication factor.
-func ReplicatedTopics(draw *rand.Rand, n int, replicas int16, minInsync int) []workload.TopicSpec {
+func ReplicatedTopics(draw *rand.Rand, n int, replicas int16, minInsync int) []actor.TopicSpec {
 	specs := Topics(draw, n)
 	for i := range specs {
 		specs[i].Replicas, specs[i].MinInsync = replicas, minInsync
@@ -32,7 +32,7 @@ func ReplicatedTopics(draw *rand.Rand, n int, replicas int16, minInsync int) []w
 const TombstonesLast = 3600_000
 
 // Compacted makes the topics compacted, some with a compaction lag. Most tombstones expire during the run.
-func Compacted(draw *rand.Rand, topics []workload.TopicSpec) []workload.TopicSpec {
+func Compacted(draw *rand.Rand, topics []actor.TopicSpec) []actor.TopicSpec {
 	for i := range topics {
 		topics[i].Compacted, topics[i].LagMs = true, OneOf[int64](draw, 0, 0, 2000)
 		topics[i].Tombstones, topics[i].TombstonesMs = OneOf(draw, 2, 6), OneOf[int64](draw, 0, 1000, TombstonesLast)
@@ -43,9 +43,9 @@ func Compacted(draw *rand.Rand, topics []workload.TopicSpec) []workload.TopicSpe
 }
 
 // Topics draws n topics with unlimited retention.
-func Topics(draw *rand.Rand, n int) (specs []workload.TopicSpec) {
+func Topics(draw *rand.Rand, n int) (specs []actor.TopicSpec) {
 	for i := range n {
-		specs = append(specs, workload.TopicSpec{
+		specs = append(specs, actor.TopicSpec{
 			Name: "t" + strconv.Itoa(i), Partitions: int32(1 + draw.IntN(4)),
 			Durability:  OneOf(draw, history.DurabilitySync, history.DurabilitySync, history.DurabilityOS),
 			RetentionMs: -1, RetentionBytes: -1, AppendTime: draw.IntN(6) == 0,

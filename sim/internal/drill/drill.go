@@ -41,6 +41,8 @@ type Driller struct {
 	Rand   *rand.Rand
 	// RetentionMs is the cluster's moldau.backup.retention.ms.
 	RetentionMs int64
+	// Ahead returns the most by which any node's clock has been ahead. It may be nil if the clocks are correct.
+	Ahead func() time.Duration
 	// Lapses is set if backups are sometimes disabled. The newest restore point then expires too.
 	Lapses bool
 	// Keys is the key server of an encrypted cluster, or nil.
@@ -101,8 +103,8 @@ func (d *Driller) choose(ctx context.Context, bucket *simstore.Bucket, nowMs int
 			newestWhole = p
 		}
 	}
-	if d.Store.Ahead != nil {
-		nowMs += d.Store.Ahead().Milliseconds()
+	if d.Ahead != nil {
+		nowMs += d.Ahead().Milliseconds()
 	}
 	newest := map[int64]backupapi.Point{} // a time selects the newest of the points that have it
 	for _, p := range points {

@@ -21,8 +21,6 @@ type Store struct {
 	Bucket simstore.Bucket
 	// TrueMs returns the true time. It may be nil if the nodes' clocks are correct.
 	TrueMs func() int64
-	// Ahead returns the most by which any node's clock has been ahead. It may be nil if the clocks are correct.
-	Ahead func() time.Duration
 
 	watched *simstore.Bucket // replaces Bucket, unless it is nil
 

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/aim"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -26,7 +26,7 @@ func (r *run) planAim() {
 	}
 	r.aimer = aim.New(set, r.plan.Faults.Allowed)
 	r.plan.Faults = r.plan.Faults.With(r.aimer.Faults()...)
-	if slices.ContainsFunc(r.plan.Topics, func(t workload.TopicSpec) bool { return t.Transactional }) {
+	if slices.ContainsFunc(r.plan.Topics, func(t actor.TopicSpec) bool { return t.Transactional }) {
 		r.plan.Faults = r.plan.Faults.With(r.aimer.TransactionFaults()...)
 	}
 }

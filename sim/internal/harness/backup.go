@@ -32,7 +32,7 @@ func showDriller(d *driller, e event.Event) { d.Store.Emit(e) }
 // attachDriller gives the drills the true time, and the lead of the nodes' clocks.
 func (r *run) attachDriller(d *driller) {
 	d.Store.TrueMs = func() int64 { return r.watch.Latest().UnixMilli() }
-	d.Store.Ahead = func() (most time.Duration) {
+	d.Ahead = func() (most time.Duration) {
 		for _, n := range r.world.Nodes() {
 			most = max(most, n.ClockLeadMax())
 		}

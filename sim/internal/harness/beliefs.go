@@ -23,10 +23,10 @@ import (
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/snapshots"
 	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -36,7 +36,7 @@ const filesEvery = 1500 * time.Millisecond
 // newLedger returns the ledger that checks the nodes' beliefs and derived state.
 func (r *run) newLedger() *truth.Ledger {
 	return truth.New(truth.Config{
-		Decrypt: r.decrypt, Groups: r.plan.Groups, Report: r.falseBelief, CompactedLater: workload.ScratchTopic,
+		Decrypt: r.decrypt, Groups: r.plan.Groups, Report: r.falseBelief, CompactedLater: actor.ScratchTopic,
 		Moment:            func(node int32, kind string) { r.trials.Offer(node, kind) },
 		Deleted:           r.deleted,
 		TierStart:         r.tierStart,
@@ -54,7 +54,7 @@ func (r *run) newLedger() *truth.Ledger {
 
 // deleted implements truth.Config.Deleted. A client knows of a deletion even if the nodes that know it are down.
 func (r *run) deleted(id [16]byte) bool {
-	return r.newestImage().Topic(id) == nil || slices.ContainsFunc(r.recorder.Topics(), func(t *workload.Topic) bool { return t.ID == id && t.Gone() })
+	return r.newestImage().Topic(id) == nil || slices.ContainsFunc(r.recorder.Topics(), func(t *actor.Topic) bool { return t.ID == id && t.Gone() })
 }
 
 // newSite returns the world of another cluster, which has its own ledger and trials. It shares the run's network, and

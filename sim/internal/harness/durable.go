@@ -13,8 +13,8 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/trial"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -57,7 +57,7 @@ func (r *run) granted(n *world.Node, img *metaimage.Image, topic string, partiti
 
 // inSync is a replica that its leader considers in sync or has proposed for the ISR.
 type inSync struct {
-	topic  *workload.Topic
+	topic  *actor.Topic
 	number int32
 	leader int32
 	epoch  int32 // of the leader
@@ -97,7 +97,7 @@ func (r *run) recordDurableEnds(n *world.Node) {
 // heldInSync returns the node's in-sync replicas of topics that must survive a power loss.
 func (r *run) heldInSync(n *world.Node) (held []inSync) {
 	newest := r.newestImage()
-	joined := func(t *workload.Topic, number, epoch int32) bool {
+	joined := func(t *actor.Topic, number, epoch int32) bool {
 		p := newest.Partition(kafka.TopicPartition{Topic: t.ID, Partition: number})
 		return p != nil && p.LeaderEpoch == epoch && p.InISR(n.ID)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -57,13 +58,13 @@ func (g *Generator) Tune(change func(*world.Settings)) {
 }
 
 // drawClients draws clients for the plan's topics.
-type drawClients func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor
+type drawClients func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor
 
 func (g *Generator) AddClients(more drawClients)    { g.Clients = more.after(g.Rand, g.Clients) }
 func (g *Generator) AddUnrecorded(more drawClients) { g.Unrecorded = more.after(g.Rand, g.Unrecorded) }
 
-func (more drawClients) after(draw *rand.Rand, earlier func([]*workload.Topic) []workload.Actor) func([]*workload.Topic) []workload.Actor {
-	return func(topics []*workload.Topic) (actors []workload.Actor) {
+func (more drawClients) after(draw *rand.Rand, earlier func([]*actor.Topic) []actor.Actor) func([]*actor.Topic) []actor.Actor {
+	return func(topics []*actor.Topic) (actors []actor.Actor) {
 		if earlier != nil {
 			actors = earlier(topics)
 		}
@@ -133,7 +134,7 @@ func (g *Generator) FailDisk() {
 func BusyQuorum(d *Draw, scene func(*Stage)) Plan {
 	p := CalmCluster(d, func(s *Stage) { s.Repeat(func() { scene(s) }) })
 	clients := p.Clients
-	p.Clients = func(topics []*workload.Topic) []workload.Actor {
+	p.Clients = func(topics []*actor.Topic) []actor.Actor {
 		one := workload.Admin{Every: 100 * time.Millisecond, Timeout: draws.ClientTimeout, Churn: topics[0].Spec}
 		one.Churn.Name = "churn"
 		return append(clients(topics), one, draws.SecondAdmin(one), draws.MetadataReader(draws.ThreeNodes.Voters))
@@ -149,7 +150,7 @@ func CalmCluster(d *Draw, script func(*Stage)) Plan {
 	return Plan{
 		FullSize: true,
 		Nodes:    draws.ThreeNodes.NodeConfigs(d.Rand), Topics: topics, Net: draws.LAN(d.Rand), Script: script,
-		Clients: func(topics []*workload.Topic) []workload.Actor {
+		Clients: func(topics []*actor.Topic) []actor.Actor {
 			return append(draws.ClusterClients(d.Rand, topics), draws.Prober(topics[0]))
 		},
 	}

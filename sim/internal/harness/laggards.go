@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/workload"
 )
@@ -40,7 +41,7 @@ func (r *run) shortenLag() {
 
 // trimmers returns a client that deletes records of the last topic, often up to the middle of a batch. Brokers
 // reject that for a compacted topic.
-func (r *run) trimmers() []workload.Actor {
+func (r *run) trimmers() []actor.Actor {
 	if !r.mayLag("laggards/trim") || len(r.topics) == 0 || r.plan.Generated != nil { // see the feature retention
 		return nil
 	}
@@ -52,5 +53,5 @@ func (r *run) trimmers() []workload.Actor {
 		return nil
 	}
 	r.trace("run", fmt.Sprintf("c%d deletes records of %s", len(r.actors)+1, topic.Spec.Name))
-	return []workload.Actor{workload.Admin{Topics: []*workload.Topic{topic}, Every: 100 * time.Millisecond, Timeout: time.Second, DeleteRecords: true}}
+	return []actor.Actor{workload.Admin{Topics: []*actor.Topic{topic}, Every: 100 * time.Millisecond, Timeout: time.Second, DeleteRecords: true}}
 }

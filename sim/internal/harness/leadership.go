@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -132,11 +132,11 @@ func (r *run) led(n *world.Node, topic string, partition, epoch int32, leads boo
 // electedBySetting reports whether a leader epoch began with an unclean election that the topic permits.
 // After a controller change, the leader can learn of the election before any controller reports it.
 func (r *run) electedBySetting(n *world.Node, f PartitionKey, epoch int32) bool {
-	if !slices.ContainsFunc(r.plan.Topics, func(t workload.TopicSpec) bool { return t.Unclean }) {
+	if !slices.ContainsFunc(r.plan.Topics, func(t actor.TopicSpec) bool { return t.Unclean }) {
 		return false
 	}
 	img := n.Metadata()
-	return img != nil && slices.ContainsFunc(r.topicsOf(f.Topic), func(t *workload.Topic) bool {
+	return img != nil && slices.ContainsFunc(r.topicsOf(f.Topic), func(t *actor.Topic) bool {
 		p := img.Partition(kafka.TopicPartition{Topic: t.ID, Partition: f.Partition})
 		return t.Spec.Unclean && p != nil && p.LeaderEpoch == epoch && p.Recovery == metaimage.Recovering
 	})

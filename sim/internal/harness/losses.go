@@ -12,7 +12,6 @@ import (
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/actor"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -381,7 +380,7 @@ func (r *run) recordPartitionEvent(e history.Event, f PartitionKey) {
 }
 
 // topicsOf returns the topics with the given name that may exist.
-func (r *run) topicsOf(name string) (list []*workload.Topic) {
+func (r *run) topicsOf(name string) (list []*actor.Topic) {
 	for _, t := range r.recorder.Topics() {
 		if t.Spec.Name == name && actor.MayExist(t) {
 			list = append(list, t)

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -21,7 +21,7 @@ func (r *run) replaceReported() (any bool) {
 	}
 	for _, c := range r.recorder.TakeReported() {
 		topics := r.recorder.Topics()
-		i := slices.IndexFunc(topics, func(t *workload.Topic) bool { return t.Text() == c.At.Topic })
+		i := slices.IndexFunc(topics, func(t *actor.Topic) bool { return t.Text() == c.At.Topic })
 		n := r.world.Node(c.Node)
 		if i < 0 || topics[i].Gone() || n == nil {
 			continue
@@ -42,7 +42,7 @@ func (r *run) replaceReported() (any bool) {
 // unsound records a replica from which a follower received corrupt records.
 func (r *run) unsound(leader int32, topic string, partition int32) {
 	for _, t := range r.topicsOf(topic) {
-		r.recorder.Report(workload.Copy{Node: leader, At: history.TopicPartition{Topic: t.Text(), Partition: partition}})
+		r.recorder.Report(actor.Copy{Node: leader, At: history.TopicPartition{Topic: t.Text(), Partition: partition}})
 	}
 }
 

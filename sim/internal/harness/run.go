@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/aim"
 	"github.com/moldau/moldau/sim/internal/bounds"
 	"github.com/moldau/moldau/sim/internal/causes"
@@ -27,7 +28,6 @@ import (
 	"github.com/moldau/moldau/sim/internal/snapshots"
 	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -117,7 +117,7 @@ type run struct {
 	record   replay.Record
 	meter    *world.Meter
 	streams  simcore.Streams
-	recorder *workload.Recorder
+	recorder *actor.Recorder
 	world    *world.World
 	losses   *losses
 	leads    *leadership
@@ -130,18 +130,18 @@ type run struct {
 	aimer    *aim.Aimer
 	causes   *causes.Log // nil if the checker is off
 	surveyor *surveyor
-	scanner  *workload.Scanner
-	raft     *workload.RaftScanner
-	states   *workload.StateScanner
+	scanner  *actor.Scanner
+	raft     *actor.RaftScanner
+	states   *actor.StateScanner
 	scanned  atomic.Int64    // the offset of the metadata log up to which states has all states
 	tiers    *tierAudit      // nil without a store
 	strays   map[string]bool // directories of former replicas at the end, by host and path
-	topics   []*workload.Topic
+	topics   []*actor.Topic
 	marks    hits // of rare states; only a guest has them, and it has one thread
 	events   hits // of the nodes' events, by kind
 	eventsMu sync.Mutex
 
-	actors []workload.Actor
+	actors []actor.Actor
 	hosts  []string
 	calm   chan struct{}
 	stop   chan struct{}
@@ -220,7 +220,7 @@ func (r *run) build() (err error) {
 	}
 	r.watch = &world.Stopwatch{Timebase: r.o.Timebase}
 	r.meter = &world.Meter{Base: r.watch, ReadsMax: r.o.ReadsMax, EventsMax: r.o.EventsMax, Over: r.over}
-	r.recorder, err = workload.NewRecorder(r.o.Out, r.watch, history.Header{
+	r.recorder, err = actor.NewRecorder(r.o.Out, r.watch, history.Header{
 		Seed: r.o.Seed, Scenario: r.o.Scenario.Name, EpochMs: r.o.Timebase.Now().UnixMilli(), SkewMaxMs: fault.ClockStepMax.Milliseconds(), HeededMaxMs: r.plan.HeededMax.Milliseconds(), Elections: true,
 		RetentionMs: retentionDefault.Milliseconds(), RetentionBytes: -1,
 	})
@@ -233,7 +233,7 @@ func (r *run) build() (err error) {
 	r.setSchedule()
 	r.setBounds()
 	r.losses, r.leads, r.doubts = newLosses(), newLeadership(), &doubts{}
-	r.scanner, r.raft, r.states = workload.NewScanner(r.recorder), workload.NewRaftScanner(r.recorder), workload.NewStateScanner(r.recorder)
+	r.scanner, r.raft, r.states = actor.NewScanner(r.recorder), actor.NewRaftScanner(r.recorder), actor.NewStateScanner(r.recorder)
 	r.world = world.New(world.Config{
 		Timebase: r.meter, Streams: r.streams.Sub("world"), Trace: r.trace, Event: r.event, CopiesLostMax: r.plan.CopiesLostMax, Out: r.o.Without,
 		DiskStruck: r.onDiskFault, DirectoryGone: r.directoryGone, Elected: r.elected, Unsound: r.unsound, Leads: r.led, Controls: r.controls, Granted: r.granted,
@@ -289,14 +289,14 @@ func (r *run) trace(lane, what string) {
 }
 
 // env returns the environment for an actor that runs on its own host until stop is closed.
-func (r *run) env(name string, stop <-chan struct{}) *workload.Env {
+func (r *run) env(name string, stop <-chan struct{}) *actor.Env {
 	var bootstrap []string
 	for _, n := range r.world.Nodes() {
 		if n.Broker() {
 			bootstrap = append(bootstrap, n.Address())
 		}
 	}
-	return &workload.Env{
+	return &actor.Env{
 		Network: r.world.Fabric.Join(name, nil), Clock: simclock.New(r.meter, nil).Boot(nil),
 		Rand: r.streams.Stream("client/" + name), Recorder: r.recorder, Bootstrap: bootstrap, Name: name,
 		Calm: r.calm, Stop: stop, Clings: r.clings(name), Causes: r.causes, Limited: r.fetchLimited, Earliest: r.plan.Faults.Earliest,

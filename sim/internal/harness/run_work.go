@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -122,17 +123,17 @@ func (r *run) stage(injector *fault.Injector, stop <-chan struct{}) *Stage {
 		Expect: func(what string, holds func(*metaimage.Image) bool) {
 			r.expected = append(r.expected, expectation{what, holds})
 		},
-		Leader: func(t *workload.Topic, partition int32) *world.Node {
+		Leader: func(t *actor.Topic, partition int32) *world.Node {
 			return r.world.Node(r.leads.leader(PartitionKey{t.Spec.Name, partition}))
 		},
-		Discard: func(n *world.Node, t *workload.Topic, partition int32) error {
+		Discard: func(n *world.Node, t *actor.Topic, partition int32) error {
 			return r.discard(n, PartitionKey{t.Spec.Name, partition})
 		},
 		Controller:  func() *world.Node { return r.world.Node(r.leads.controller()) },
 		InOffice:    r.leads.isActive,
 		ForcedAbort: r.ledger.ForcedAbort, NewSite: r.newSite,
-		Env: func(name string) *workload.Env { return r.env(name, stop) },
-		Kept: func(why string, within time.Duration, topics ...*workload.Topic) {
+		Env: func(name string) *actor.Env { return r.env(name, stop) },
+		Kept: func(why string, within time.Duration, topics ...*actor.Topic) {
 			r.promise(within)
 			mark := history.Event{Kind: history.EventKept, Node: history.Unknown, Name: why, DeadlineNs: int64(within)}
 			r.recorder.Event(mark)
@@ -146,7 +147,7 @@ func (r *run) stage(injector *fault.Injector, stop <-chan struct{}) *Stage {
 			r.promise(within)
 			r.recorder.Event(history.Event{Kind: history.EventSucceeds, Node: history.Unknown, Name: string(kind), DeadlineNs: int64(within)})
 		},
-		Available: func(t *workload.Topic, partition int32, why string, within time.Duration) {
+		Available: func(t *actor.Topic, partition int32, why string, within time.Duration) {
 			r.promise(within)
 			r.recorder.Event(history.Event{
 				Kind: history.EventAvailable, Node: history.Unknown, Topic: t.Text(), Partition: partition, Name: why, DeadlineNs: int64(within),

@@ -13,7 +13,8 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -44,7 +45,7 @@ func (r *run) scanWhile(stop <-chan struct{}) {
 // time until all replicas are in sync and all reassignments are complete, and reports the
 // exceptions to the checkers.
 func (r *run) assignments() map[ReplicaKey]bool {
-	operator := workload.NewOperator(r.env("homes", nil), OperatorWait)
+	operator := operations.NewOperator(r.env("homes", nil), OperatorWait)
 	defer operator.Close()
 	for until, try := r.recorder.Now()+int64(inSyncMax), 1; ; try++ {
 		homes, behind, all := r.queryAssignments(operator)
@@ -65,7 +66,7 @@ func (r *run) assignments() map[ReplicaKey]bool {
 // queryAssignments queries the assignments once. behind lists the partitions that have an
 // out-of-sync replica or an incomplete reassignment. all is true if there was a response for every
 // partition.
-func (r *run) queryAssignments(operator *workload.Operator) (homes map[ReplicaKey]bool, behind []history.Event, all bool) {
+func (r *run) queryAssignments(operator *operations.Operator) (homes map[ReplicaKey]bool, behind []history.Event, all bool) {
 	homes, all = map[ReplicaKey]bool{}, true
 	for _, topic := range r.recorder.Topics() {
 		if topic.Gone() {
@@ -184,7 +185,7 @@ func DirectoryID(n *world.Node, dir string) (kafka.UUID, error) {
 func (r *run) images() {
 	for _, n := range r.world.Nodes() {
 		if img := n.Image(); img != nil {
-			workload.ScanImage(r.recorder, n.ID, img)
+			actor.ScanImage(r.recorder, n.ID, img)
 		}
 		r.metadata.CheckImage(n)
 	}
@@ -192,7 +193,7 @@ func (r *run) images() {
 
 // ownerOf returns the topic to which a partition directory belongs, or nil. The directory may
 // belong to a deleted topic with the same name, whose files are removed later.
-func ownerOf(disk vfs.FS, at string, topics []*workload.Topic) *workload.Topic {
+func ownerOf(disk vfs.FS, at string, topics []*actor.Topic) *actor.Topic {
 	raw, err := vfs.ReadFile(disk, path.Join(at, seglog.PartitionMetadataFile), metadataBytesMax)
 	if err != nil {
 		return nil // not created yet, or already deleted
@@ -201,7 +202,7 @@ func ownerOf(disk vfs.FS, at string, topics []*workload.Topic) *workload.Topic {
 	if err != nil {
 		return nil // not written yet
 	}
-	i := slices.IndexFunc(topics, func(t *workload.Topic) bool { return t.ID == id })
+	i := slices.IndexFunc(topics, func(t *actor.Topic) bool { return t.ID == id })
 	if i < 0 {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 func TestScanResumesAfterTheCorruptBatch(t *testing.T) {
@@ -22,7 +22,7 @@ func TestScanResumesAfterTheCorruptBatch(t *testing.T) {
 // TestOwnerOf checks that the leftover directory of a deleted topic is not attributed to a new
 // topic with the same name.
 func TestOwnerOf(t *testing.T) {
-	now := &workload.Topic{Spec: workload.TopicSpec{Name: "same"}, ID: [16]byte{2}}
+	now := &actor.Topic{Spec: actor.TopicSpec{Name: "same"}, ID: [16]byte{2}}
 	disk := memfs.New()
 	for at, raw := range map[string][]byte{
 		"/old/same-0": seglog.EncodePartitionMetadata(kafka.UUID{1}), "/new/same-0": seglog.EncodePartitionMetadata(now.ID), "/torn/same-0": []byte("version"),
@@ -41,8 +41,8 @@ func TestOwnerOf(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for at, want := range map[string]*workload.Topic{"/new/same-0": now, "/old/same-0": nil, "/torn/same-0": nil, "/none/same-0": nil} {
-		if got := ownerOf(disk, at, []*workload.Topic{now}); got != want {
+	for at, want := range map[string]*actor.Topic{"/new/same-0": now, "/old/same-0": nil, "/torn/same-0": nil, "/none/same-0": nil} {
+		if got := ownerOf(disk, at, []*actor.Topic{now}); got != want {
 			t.Errorf("%s is of %v, want %v", at, got, want)
 		}
 	}

@@ -8,12 +8,12 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/internal/secrets"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -59,12 +59,12 @@ type Plan struct {
 	// Later is the number of nodes, at the end of Nodes, that the script starts.
 	Later int
 	// Topics are created before the clients start.
-	Topics []workload.TopicSpec
+	Topics []actor.TopicSpec
 	// Clients returns the run's clients. Each has its own host ("c1", ...).
-	Clients func(topics []*workload.Topic) []workload.Actor
+	Clients func(topics []*actor.Topic) []actor.Actor
 	// Unrecorded returns additional clients whose requests are not in the history. They run as long
 	// as Clients and are subject to the same faults. Violations returns their results for the checkers.
-	Unrecorded func(topics []*workload.Topic) []workload.Actor
+	Unrecorded func(topics []*actor.Topic) []actor.Actor
 	Violations func() []history.Leftover
 	// Secrets inspects the disks of encrypted nodes, and decrypts them for the scans. It may be nil.
 	Secrets *secrets.Checker
@@ -107,7 +107,7 @@ type Plan struct {
 	// RestartsIdle restarts the nodes at the end of the run, when the state of the clients has expired.
 	RestartsIdle bool
 	// Undo, if not nil, reverts the changes of the script before a calm phase.
-	Undo func(*workload.Env)
+	Undo func(*actor.Env)
 	// Emitted, if not nil, receives the events of all nodes. It must not block.
 	Emitted func(*world.Node, event.Event)
 	// Diverges is set if the script often makes a leader lose records that it has appended. The nodes then take
@@ -129,28 +129,28 @@ type Plan struct {
 // Stage gives a script access to the run.
 type Stage struct {
 	World   *world.World
-	Topics  []*workload.Topic
+	Topics  []*actor.Topic
 	Clients []string // hosts
 	Rand    *rand.Rand
 	Stop    <-chan struct{}
 	// Env returns the environment for one of the script's own clients, which needs a unique name.
-	Env func(name string) *workload.Env
+	Env func(name string) *actor.Env
 	// Injector provides the sites at which a script injects named faults.
 	Injector *fault.Injector
 	// Leader returns the latest leader of a partition, or nil if there has been none.
-	Leader func(topic *workload.Topic, partition int32) *world.Node
+	Leader func(topic *actor.Topic, partition int32) *world.Node
 	// Controller returns the latest active controller, or nil if there has been none.
 	Controller func() *world.Node
 	// InOffice reports whether a node considers itself the active controller.
 	InOffice func(n *world.Node) bool
 	// Available announces to the checkers that appends to a partition must resume within the given
 	// time, despite the faults that follow.
-	Available func(topic *workload.Topic, partition int32, why string, within time.Duration)
+	Available func(topic *actor.Topic, partition int32, why string, within time.Duration)
 	// Kept announces to the checkers that the active controller and the leaders of the topics must
 	// not change for the given time, despite the faults that follow.
-	Kept func(why string, within time.Duration, topics ...*workload.Topic)
+	Kept func(why string, within time.Duration, topics ...*actor.Topic)
 	// Discard removes the log of a partition from the disks of a stopped node.
-	Discard func(n *world.Node, topic *workload.Topic, partition int32) error
+	Discard func(n *world.Node, topic *actor.Topic, partition int32) error
 	// DurableEnds records the data that a node's in-sync replicas would have after a power loss.
 	DurableEnds func(n *world.Node)
 	// PackChecks frees the memory that the checkers can rebuild, and returns the bytes that they must keep.

@@ -4,9 +4,10 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // This file adds a topic that changes constantly, and a client that reads from all brokers.
@@ -35,12 +36,12 @@ func (r *run) planScratch() {
 }
 
 // scratchClients returns the clients of the scratch topic, if the run has it.
-func (r *run) scratchClients() []workload.Actor {
+func (r *run) scratchClients() []actor.Actor {
 	if !r.scratch {
 		return nil
 	}
-	return []workload.Actor{
-		workload.Scratch{Every: 100 * time.Millisecond, Timeout: time.Second},
+	return []actor.Actor{
+		operations.Scratch{Every: 100 * time.Millisecond, Timeout: time.Second},
 		unrecorded.RandomReader{Topics: r.topics, Racks: []string{"", draws.Rack(0), draws.Rack(1)}, Every: 150 * time.Millisecond, Timeout: time.Second, Report: r.wrongRead},
 	}
 }

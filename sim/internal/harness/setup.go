@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/setup"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -81,7 +81,7 @@ func (p *Plan) features() (names []string) {
 }
 
 // describeActors counts the actors of each type.
-func describeActors(actors []workload.Actor) (list []string) {
+func describeActors(actors []actor.Actor) (list []string) {
 	counts := map[string]int{}
 	for _, a := range actors {
 		counts[reflect.Indirect(reflect.ValueOf(a)).Type().Name()]++

@@ -5,13 +5,14 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // sleepers returns additional clients that work briefly and then stay idle for seconds. Each copies the
 // topics of one of the plan's clients of the same kind, so it does nothing that the plan forbids.
-func (r *run) sleepers() (added []workload.Actor) {
+func (r *run) sleepers() (added []actor.Actor) {
 	if r.o.Checks.Sleepers == "none" || !r.takesExtras() {
 		return nil
 	}
@@ -39,7 +40,7 @@ func (r *run) takesExtras() bool {
 }
 
 // sleeperLike draws a sleeping client of the same kind as an actor. It returns nil if there is none.
-func sleeperLike(draw *rand.Rand, actor workload.Actor) (kind string, sleeper workload.Actor) {
+func sleeperLike(draw *rand.Rand, actor actor.Actor) (kind string, sleeper actor.Actor) {
 	sleep := draws.OneOf(draw, 3*time.Second, 6*time.Second, 10*time.Second)
 	switch a := actor.(type) {
 	case workload.Producer:

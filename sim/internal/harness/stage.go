@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/replay"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -21,8 +21,8 @@ func (s *Stage) Spawn(name string, script func(*Stage)) (wait func()) {
 }
 
 // TopicChange returns a change of the properties of a topic. pairs has alternating names and values.
-func (s *Stage) TopicChange(topic int, pairs ...string) workload.Change {
-	return workload.Change{Topic: s.Topics[topic], Values: Values(pairs...)}
+func (s *Stage) TopicChange(topic int, pairs ...string) operations.Change {
+	return operations.Change{Topic: s.Topics[topic], Values: Values(pairs...)}
 }
 
 // Values returns a map of alternating names and values.

@@ -5,13 +5,13 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/internal/simhook/simcore"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
-// fetchLimited implements workload.Env.Limited.
-func (r *run) fetchLimited(client string, topic *workload.Topic, partition int32, offset int64) bool {
+// fetchLimited implements actor.Env.Limited.
+func (r *run) fetchLimited(client string, topic *actor.Topic, partition int32, offset int64) bool {
 	if c := r.plan.Generated; c != nil {
 		if _, throttled := c.Throttled.Load(client); throttled {
 			return true

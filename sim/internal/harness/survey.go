@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/due"
 	"github.com/moldau/moldau/sim/internal/records"
 	"github.com/moldau/moldau/sim/internal/secrets"
@@ -71,7 +72,7 @@ func (s *surveyor) survey(clock due.Clock) due.Tasks {
 func allInSync(img *metaimage.Image) bool {
 	for name, topic := range img.Topics() {
 		for _, p := range topic.Partitions() {
-			if len(p.ISR) < len(p.Replicas) && name != workload.ScratchTopic {
+			if len(p.ISR) < len(p.Replicas) && name != actor.ScratchTopic {
 				return false
 			}
 		}
@@ -148,7 +149,7 @@ func (s *surveyor) replica(n *world.Node, id probe.Partition, p *metaimage.Parti
 	s.tasks.Readers(&s.readers, key, &log, now, settings)
 }
 
-func isSharer(a workload.Actor) bool {
+func isSharer(a actor.Actor) bool {
 	_, ok := a.(workload.Sharer)
 	return ok
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/due"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -331,7 +331,7 @@ func (a *tierAudit) unnamed() (list []string) {
 // logsMayDiffer reports whether a leader of a topic may be missing records that an earlier leader has uploaded
 // without a commit. Only then may it set records aside.
 func (a *tierAudit) logsMayDiffer(id kafka.UUID) bool {
-	return slices.ContainsFunc(a.r.topics, func(t *workload.Topic) bool {
+	return slices.ContainsFunc(a.r.topics, func(t *actor.Topic) bool {
 		return t.ID == id && (t.Spec.Unclean || t.Spec.Compacted || !a.r.losses.none(t.Spec.Durability == history.DurabilityOS))
 	})
 }

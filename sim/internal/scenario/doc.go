@@ -1,4 +1,4 @@
-// Package scenario lists the simulator's scenarios, and runs them.
+// Package scenario lists the simulator's scenarios.
 //
 // The scenarios are defined below sim/internal/scenarios, in one package for each area. Package
 // sim/internal/harness executes them.

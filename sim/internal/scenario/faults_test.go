@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/sim/internal/fault"
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
@@ -75,10 +76,10 @@ func marksOf(t *testing.T, seed uint64, name string, faults ...string) map[strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	var done scenario.Done
+	var done harness.Done
 	var out bytes.Buffer
 	synctest.Test(t, func(*testing.T) {
-		done, err = scenario.Run(scenario.Options{
+		done, err = harness.Run(harness.Options{
 			Seed: seed, Scenario: s, Duration: 20 * time.Second, Out: &out, Timebase: simcore.ProcessTime{},
 			EventsMax: 50_000_000, ReadsMax: 100_000_000, Abort: func(reason string) { panic(reason) },
 			Goroutines: inBubble, Faults: append([]string{"none"}, faults...),

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/controllers"
 	"github.com/moldau/moldau/sim/internal/scenarios/general"
 	"github.com/moldau/moldau/sim/internal/scenarios/groups"
@@ -14,8 +15,8 @@ import (
 )
 
 // All returns all scenarios in a fixed order.
-func All() []Scenario {
-	return append([]Scenario{
+func All() []harness.Scenario {
+	return append([]harness.Scenario{
 		general.Mixed(),
 		producers.IdempotentRetries(),
 		groups.Groups(),
@@ -43,9 +44,9 @@ func All() []Scenario {
 }
 
 // Clusters returns the scenarios that always have several nodes.
-func Clusters() []Scenario {
+func Clusters() []harness.Scenario {
 	lib := withLibraries()
-	return []Scenario{
+	return []harness.Scenario{
 		general.Cluster(),
 		general.IdleClients(),
 		replication.LeaderIsolated(),
@@ -146,32 +147,30 @@ func Names() (names []string) {
 	return names
 }
 
-// Find returns the scenario with the given current or former name. The error for an unknown name lists
-// the current names.
-func Find(name string) (Scenario, error) {
-	current := currentName(name)
+// Find returns the scenario with the given name. The error for an unknown name lists the valid names.
+func Find(name string) (harness.Scenario, error) {
 	for _, s := range All() {
-		if s.Name == current {
+		if s.Name == name {
 			return s, nil
 		}
 	}
-	return Scenario{}, fmt.Errorf("unknown scenario %q; valid scenarios are %s", name, strings.Join(Names(), ", "))
+	return harness.Scenario{}, fmt.Errorf("unknown scenario %q; valid scenarios are %s", name, strings.Join(Names(), ", "))
 }
 
 // libraryScenarios holds the scenarios that the core guest omits.
 type libraryScenarios struct {
-	acls             Scenario
-	backups          Scenario
-	balancers        Scenario
-	connectors       Scenario
-	encrypted        Scenario
-	everything       Scenario
-	mirrorMakers     Scenario
-	mirrored         Scenario
-	processors       Scenario
-	proxies          Scenario
-	registries       Scenario
-	schemaValidation Scenario
-	sqlServers       Scenario
-	tenants          Scenario
+	acls             harness.Scenario
+	backups          harness.Scenario
+	balancers        harness.Scenario
+	connectors       harness.Scenario
+	encrypted        harness.Scenario
+	everything       harness.Scenario
+	mirrorMakers     harness.Scenario
+	mirrored         harness.Scenario
+	processors       harness.Scenario
+	proxies          harness.Scenario
+	registries       harness.Scenario
+	schemaValidation harness.Scenario
+	sqlServers       harness.Scenario
+	tenants          harness.Scenario
 }

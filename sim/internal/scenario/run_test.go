@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenario"
 )
 
@@ -44,7 +45,7 @@ func TestSeeds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		scenarios = []scenario.Scenario{s}
+		scenarios = []harness.Scenario{s}
 	}
 	for position, s := range scenarios {
 		if s.Libraries {
@@ -66,7 +67,7 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-func runSeed(t *testing.T, s scenario.Scenario, seed uint64) {
+func runSeed(t *testing.T, s harness.Scenario, seed uint64) {
 	h := record(t, s, seed, *durationFlag)
 	if h == nil {
 		return
@@ -78,16 +79,16 @@ func runSeed(t *testing.T, s scenario.Scenario, seed uint64) {
 }
 
 // record executes a run and returns its history, or nil if there is none.
-func record(t *testing.T, s scenario.Scenario, seed uint64, duration time.Duration) *history.History {
+func record(t *testing.T, s harness.Scenario, seed uint64, duration time.Duration) *history.History {
 	t.Helper()
 	var out bytes.Buffer
-	var done scenario.Done
+	var done harness.Done
 	changes, err := scenario.ParseOptions(*optionsFlag)
 	if err != nil {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(*testing.T) {
-		o := scenario.Options{
+		o := harness.Options{
 			Aim: changes.Aim, Checks: changes.Checks,
 			Seed: seed, Scenario: s, Duration: duration, Out: &out, Timebase: simcore.ProcessTime{},
 			EventsMax: 50_000_000, ReadsMax: 100_000_000, Abort: func(reason string) { panic(reason) }, Goroutines: inBubble,
@@ -95,7 +96,7 @@ func record(t *testing.T, s scenario.Scenario, seed uint64, duration time.Durati
 		if *faultsFlag != "" {
 			o.Faults = strings.Split(*faultsFlag, ",")
 		}
-		done, err = scenario.Run(o)
+		done, err = harness.Run(o)
 	})
 	if *keepFlag != "" {
 		if err := os.WriteFile(filepath.Join(*keepFlag, fmt.Sprintf("%s-%d.jsonl", s.Name, seed)), out.Bytes(), 0o644); err != nil {

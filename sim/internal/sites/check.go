@@ -12,7 +12,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // partitionLog is the content of a partition.
@@ -37,7 +37,7 @@ func partitionName(topic string, partition int32) string {
 
 // has is a regex.Matcher for the mirrored topics.
 func (s *site) has(name string) (bool, error) {
-	return slices.ContainsFunc(s.topics, func(t workload.TopicSpec) bool { return t.Name == name }), nil
+	return slices.ContainsFunc(s.topics, func(t actor.TopicSpec) bool { return t.Name == name }), nil
 }
 
 // describe returns the mirrored topics, or an error if one is missing.
@@ -77,7 +77,7 @@ func (s *site) read(ctx context.Context) (*contents, error) {
 	for _, t := range topics {
 		for p, ref := range t.Partitions {
 			l := &partitionLog{start: at[0][t.Name][p], stable: at[1][t.Name][p], end: at[2][t.Name][p]}
-			l.compacted = slices.ContainsFunc(s.topics, func(spec workload.TopicSpec) bool { return spec.Name == t.Name && spec.Compacted })
+			l.compacted = slices.ContainsFunc(s.topics, func(spec actor.TopicSpec) bool { return spec.Name == t.Name && spec.Compacted })
 			if l.visible, err = s.records(ctx, ref, l.start, l.stable, true); err != nil {
 				return nil, err
 			}

@@ -19,8 +19,8 @@ import (
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/mirror"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/hosted"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -36,7 +36,7 @@ type site struct {
 	name   string
 	nodes  []*world.Node
 	seeds  []string
-	topics []workload.TopicSpec // that are mirrored
+	topics []actor.TopicSpec // that are mirrored
 	*mirroring.Cluster
 }
 
@@ -51,7 +51,7 @@ func (o *Operator) newWorld(name string) *world.World {
 
 func (o *Operator) newSite(name string, nodes []world.NodeConfig) *site {
 	w := o.newWorld(name)
-	s := &site{name: name, topics: []workload.TopicSpec{{Name: eventsTopic}, {Name: tableTopic, Compacted: true}}}
+	s := &site{name: name, topics: []actor.TopicSpec{{Name: eventsTopic}, {Name: tableTopic, Compacted: true}}}
 	for _, cfg := range nodes {
 		n := w.AddNode(cfg)
 		s.nodes, s.seeds = append(s.nodes, n), append(s.seeds, n.Address())

@@ -9,14 +9,14 @@ import (
 
 	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // Standby mirrors topics of the run's own cluster to a new site. The caller may kill and restart the
 // mirror. After the topics' writers have stopped, it calls promote, which promotes the site, compares both
 // clusters and stops the site.
-func (o *Operator) Standby(nodes []world.NodeConfig, topics []workload.TopicSpec) (mirror *world.Host, promote func() error) {
+func (o *Operator) Standby(nodes []world.NodeConfig, topics []actor.TopicSpec) (mirror *world.Host, promote func() error) {
 	from, to := &site{name: "a"}, o.newSite("b", nodes)
 	for _, n := range o.World.Nodes() {
 		from.seeds = append(from.seeds, n.Address())

@@ -20,9 +20,9 @@ const (
 // Admin is an actor that creates and deletes topics, adds partitions, deletes records, changes
 // settings and describes the cluster.
 type Admin struct {
-	Topics        []*Topic // topics whose records, partitions and settings it changes
-	Groups        []string // groups whose offsets for Topics it reads
-	Evicts        bool     // also remove members from Groups
+	Topics        []*actor.Topic // topics whose records, partitions and settings it changes
+	Groups        []string       // groups whose offsets for Topics it reads
+	Evicts        bool           // also remove members from Groups
 	Every         time.Duration
 	Timeout       time.Duration
 	DeleteRecords bool
@@ -30,14 +30,14 @@ type Admin struct {
 	Configs       bool
 	// Churn, if it has a name, is a topic that the actor repeatedly creates, uses briefly and
 	// deletes. The name gets a numeric suffix unless SameName is set.
-	Churn    TopicSpec
+	Churn    actor.TopicSpec
 	SameName bool
 	// Steps is the mean lifetime of a churn topic in steps. Zero selects the default.
 	Steps int
 }
 
 // Run implements Actor.
-func (a Admin) Run(env *Env) {
+func (a Admin) Run(env *actor.Env) {
 	client := actor.NewClient(env, a.Timeout)
 	client.ByID = a.SameName
 	d := &admin{Admin: a, env: env, fetcher: actor.NewFetcher(client), maker: actor.NewBatchMaker(env)}
@@ -54,12 +54,12 @@ func (a Admin) Run(env *Env) {
 // admin is the state of a running Admin.
 type admin struct {
 	Admin
-	env     *Env
+	env     *actor.Env
 	fetcher *actor.Fetcher
 	maker   *actor.BatchMaker
 	works   []func()
 	churned int
-	living  *Topic // the current churn topic
+	living  *actor.Topic // the current churn topic
 	at      *actor.Cursor
 }
 
@@ -88,14 +88,14 @@ func (d *admin) choose() []func() {
 }
 
 // activeTopics returns the topics whose leaders the actor needs.
-func (d *admin) activeTopics() []*Topic {
+func (d *admin) activeTopics() []*actor.Topic {
 	if d.living == nil {
 		return d.Topics
 	}
-	return append([]*Topic{d.living}, d.Topics...)
+	return append([]*actor.Topic{d.living}, d.Topics...)
 }
 
-func (d *admin) topic() *Topic { return d.Topics[d.env.Rand.IntN(len(d.Topics))] }
+func (d *admin) topic() *actor.Topic { return d.Topics[d.env.Rand.IntN(len(d.Topics))] }
 
 // deleteRecords deletes the records before a random offset, or all records.
 func (d *admin) deleteRecords() {

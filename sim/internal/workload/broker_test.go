@@ -13,17 +13,18 @@ import (
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/transport"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/records"
 	"github.com/moldau/moldau/sim/internal/workload"
 )
 
-func producer(topics []*workload.Topic) workload.Producer {
+func producer(topics []*actor.Topic) workload.Producer {
 	return workload.Producer{
 		Topics: topics, Acks: -1, RecordsMax: 6, ValueBytes: 150, PartsMax: 3, InFlight: 3, Every: 50 * time.Millisecond, Timeout: 3 * time.Second,
 	}
 }
 
-func consumer(topics []*workload.Topic) workload.Consumer {
+func consumer(topics []*actor.Topic) workload.Consumer {
 	return workload.Consumer{
 		Topics: topics, MinBytes: 1, MaxBytes: 64 << 10, MaxWait: 200 * time.Millisecond, Every: 50 * time.Millisecond, Timeout: 3 * time.Second,
 		Lookups: 100, Seeks: 50,
@@ -70,7 +71,7 @@ func TestProduceAndConsume(t *testing.T) {
 	})
 }
 
-func member(group string, topics []*workload.Topic) workload.Member {
+func member(group string, topics []*actor.Topic) workload.Member {
 	return workload.Member{
 		Group: group, Topics: topics, Session: 6 * time.Second, Rebalance: 6 * time.Second, Every: 100 * time.Millisecond, Timeout: 3 * time.Second,
 		Deaths: 10, Leaves: 20, Away: 4 * time.Second,
@@ -78,7 +79,7 @@ func member(group string, topics []*workload.Topic) workload.Member {
 }
 
 // coordinators is an event sink that reports group coordinators to a recorder.
-type coordinators struct{ recorder *workload.Recorder }
+type coordinators struct{ recorder *actor.Recorder }
 
 func (c coordinators) Emit(e event.Event) {
 	if e, ok := e.(replica.LeaderEpochStarted); ok && e.Topic == kafka.OffsetsTopicName {
@@ -145,7 +146,7 @@ func TestOutsiders(t *testing.T) {
 	})
 }
 
-func outsider(topics []*workload.Topic) workload.Outsider {
+func outsider(topics []*actor.Topic) workload.Outsider {
 	return workload.Outsider{Topics: topics, Groups: []string{"o", "other", "g"}, Every: 50 * time.Millisecond, Timeout: 3 * time.Second}
 }
 

@@ -20,7 +20,7 @@ const (
 
 // Consumer is an actor that reads manually assigned partitions.
 type Consumer struct {
-	Topics    []*Topic
+	Topics    []*actor.Topic
 	Sessions  bool          // use incremental fetch sessions, with shadow fetches
 	Polls     bool          // record polls, which are checked against each other; otherwise each fetch is checked against its position
 	Committed bool          // read_committed
@@ -35,7 +35,7 @@ type Consumer struct {
 }
 
 // Run implements Actor.
-func (a Consumer) Run(env *Env) {
+func (a Consumer) Run(env *actor.Env) {
 	client := actor.NewClient(env, a.Timeout)
 	c := &consumer{Consumer: a, env: env, fetcher: actor.NewFetcher(client)}
 	if a.Sessions {
@@ -52,7 +52,7 @@ func (a Consumer) Run(env *Env) {
 // consumer is the state of a running Consumer.
 type consumer struct {
 	Consumer
-	env      *Env
+	env      *actor.Env
 	fetcher  *actor.Fetcher
 	cursors  []*actor.Cursor
 	sessions []*actor.Session // one per node

@@ -23,7 +23,7 @@ func (d *admin) describeSome() {
 
 // describeTopics queries a node for the existence and partition counts of topics, with one
 // operation per topic. final is true if the topics no longer change.
-func describeTopics(c *actor.Client, node int32, topics []*Topic, final bool) {
+func describeTopics(c *actor.Client, node int32, topics []*actor.Topic, final bool) {
 	l := c.Link(node)
 	if l == nil || len(topics) == 0 {
 		return
@@ -50,7 +50,7 @@ func describeTopics(c *actor.Client, node int32, topics []*Topic, final bool) {
 
 // described processes the response for one topic. A topic exists even if its partitions have no
 // leaders.
-func described(c *actor.Client, resp *kmsg.MetadataResponse, t *Topic, op *history.Op, call *actor.Call) {
+func described(c *actor.Client, resp *kmsg.MetadataResponse, t *actor.Topic, op *history.Op, call *actor.Call) {
 	for i := range resp.Topics {
 		response := &resp.Topics[i]
 		if response.TopicID != t.ID {

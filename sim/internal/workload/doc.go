@@ -7,7 +7,7 @@
 //	   └────> Recorder ──> history lines and trace lines, one writer
 //
 // The code that all clients share is in sim/internal/actor. Its subpackages have the operators and the
-// clients whose requests are not recorded. This package has aliases for their names.
+// clients whose requests are not recorded.
 //
 // This package is not a client library. It retries as little as the checkers allow. It deliberately
 // does what libraries avoid: it abandons and repeats requests, forgets sessions, and dies silently.

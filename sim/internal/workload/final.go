@@ -25,7 +25,7 @@ const finalPartBytes = 1 << 20 // size limit of one final fetch
 //
 // If topics is nil, FinalReads reads all declared topics that were not deleted. It then also
 // queries every broker about each topic, including deleted ones, and about each changed setting.
-func FinalReads(env *Env, topics []*Topic, limit time.Duration, repair func() bool) {
+func FinalReads(env *actor.Env, topics []*actor.Topic, limit time.Duration, repair func() bool) {
 	everything := topics == nil
 	if everything {
 		for _, t := range env.Recorder.Topics() {
@@ -72,7 +72,7 @@ func FinalReads(env *Env, topics []*Topic, limit time.Duration, repair func() bo
 
 // readFinally reads a partition from its log start offset to the high watermark. If committed is
 // true, it reads only committed records.
-func readFinally(f *actor.Fetcher, topics []*Topic, at *actor.Cursor, committed bool, until clock.Mono, repair func() bool) {
+func readFinally(f *actor.Fetcher, topics []*actor.Topic, at *actor.Cursor, committed bool, until clock.Mono, repair func() bool) {
 	from := int32(history.Unknown)
 	for !readOut(f, at, &from, committed, repair) {
 		if f.Env.Clock.Mono() >= until {
@@ -85,7 +85,7 @@ func readFinally(f *actor.Fetcher, topics []*Topic, at *actor.Cursor, committed 
 }
 
 // describeProducers records the producer epochs that a partition's leader reports, if it responds.
-func describeProducers(c *actor.Client, topic *Topic, number int32) {
+func describeProducers(c *actor.Client, topic *actor.Topic, number int32) {
 	_, l := c.Lead(topic, number)
 	if l == nil {
 		return
@@ -123,7 +123,7 @@ func unserved(f *actor.Fetcher, at *actor.Cursor) {
 }
 
 // complete reports whether all leaders are known.
-func complete(f *actor.Fetcher, topics []*Topic) bool {
+func complete(f *actor.Fetcher, topics []*actor.Topic) bool {
 	for _, t := range topics {
 		for number := range t.Partitions() {
 			if _, ok := f.Leaders[actor.Part{Topic: t.ID, Number: number}]; !ok {

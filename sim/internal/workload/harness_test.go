@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/transport"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/workload"
 )
 
@@ -34,7 +35,7 @@ type harness struct {
 	clock    clock.Clock
 	streams  simcore.Streams
 	out      bytes.Buffer
-	recorder *workload.Recorder
+	recorder *actor.Recorder
 	fs       vfs.FS
 	addr     string
 	calm     chan struct{}
@@ -100,14 +101,14 @@ func (b *harness) shut() {
 	}
 }
 
-func (b *harness) env(name string) *workload.Env {
-	return &workload.Env{
+func (b *harness) env(name string) *actor.Env {
+	return &actor.Env{
 		Network: b.net, Clock: b.clock, Rand: b.streams.Stream(name), Recorder: b.recorder, Bootstrap: []string{b.addr}, Name: name, Calm: b.calm, Stop: b.stop,
 	}
 }
 
 // topics creates topics.
-func (b *harness) topics(specs ...workload.TopicSpec) []*workload.Topic {
+func (b *harness) topics(specs ...actor.TopicSpec) []*actor.Topic {
 	b.t.Helper()
 	topics, err := workload.CreateTopics(b.env("maker"), specs, time.Minute)
 	if err != nil {
@@ -117,12 +118,12 @@ func (b *harness) topics(specs ...workload.TopicSpec) []*workload.Topic {
 }
 
 // keeps returns the spec of a topic with unlimited retention.
-func keeps(name string, partitions int32) workload.TopicSpec {
-	return workload.TopicSpec{Name: name, Partitions: partitions, Durability: history.DurabilitySync, RetentionMs: -1, RetentionBytes: -1}
+func keeps(name string, partitions int32) actor.TopicSpec {
+	return actor.TopicSpec{Name: name, Partitions: partitions, Durability: history.DurabilitySync, RetentionMs: -1, RetentionBytes: -1}
 }
 
 // run starts an actor.
-func (b *harness) run(name string, a workload.Actor) {
+func (b *harness) run(name string, a actor.Actor) {
 	b.names = append(b.names, name)
 	env := b.env(name)
 	b.actors.Go(func() { a.Run(env) })
@@ -170,9 +171,9 @@ func (b *harness) verdict() (*history.History, linearizability.Report) {
 }
 
 // newRecorder returns a recorder that writes to out.
-func newRecorder(t *testing.T, out io.Writer, header history.Header) *workload.Recorder {
+func newRecorder(t *testing.T, out io.Writer, header history.Header) *actor.Recorder {
 	t.Helper()
-	r, err := workload.NewRecorder(out, simcore.ProcessTime{}, header)
+	r, err := actor.NewRecorder(out, simcore.ProcessTime{}, header)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +181,7 @@ func newRecorder(t *testing.T, out io.Writer, header history.Header) *workload.R
 }
 
 // loadHistory closes a recorder, and returns the history that it has written to out.
-func loadHistory(t *testing.T, r *workload.Recorder, out *bytes.Buffer) *history.History {
+func loadHistory(t *testing.T, r *actor.Recorder, out *bytes.Buffer) *history.History {
 	t.Helper()
 	if err := r.Close(); err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ type IDTaker struct {
 }
 
 // Run implements Actor.
-func (a IDTaker) Run(env *Env) {
+func (a IDTaker) Run(env *actor.Env) {
 	c := actor.NewClient(env, a.Timeout)
 	defer c.Close()
 	id, epoch := int64(history.Unknown), int16(history.Unknown)

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // TestImagesCompareByContent checks that an image from a snapshot equals an image from the log, and
@@ -33,10 +33,10 @@ func TestImagesCompareByContent(t *testing.T) {
 	}
 	var out bytes.Buffer
 	r := newRecorder(t, &out, history.Header{})
-	workload.ScanImage(r, 1, metaimage.New("c")) // an empty image is skipped
-	workload.ScanImage(r, 1, applied)
-	workload.ScanImage(r, 2, load(func(*metarecord.Partition) {}))
-	workload.ScanImage(r, 3, load(func(p *metarecord.Partition) { p.EligibleLeaderReplicas = nil }))
+	actor.ScanImage(r, 1, metaimage.New("c")) // an empty image is skipped
+	actor.ScanImage(r, 1, applied)
+	actor.ScanImage(r, 2, load(func(*metarecord.Partition) {}))
+	actor.ScanImage(r, 3, load(func(p *metarecord.Partition) { p.EligibleLeaderReplicas = nil }))
 	h := loadHistory(t, r, &out)
 	if len(h.Ops) != 3 {
 		t.Fatalf("%d images were recorded, want 3", len(h.Ops))

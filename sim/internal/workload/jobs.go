@@ -11,7 +11,7 @@ import (
 // after it, so any transaction that the brokers leave open stays open.
 type Jobs struct {
 	Transactions // without IDs, unless Sleep is set
-	Outputs      []*Topic
+	Outputs      []*actor.Topic
 	Every        time.Duration // mean time between transactions
 	Timeout      time.Duration
 	// Sleep, if not zero, makes the producer stay. After a third of its transactions it sleeps for
@@ -23,7 +23,7 @@ type Jobs struct {
 }
 
 // Run implements Actor.
-func (a Jobs) Run(env *Env) {
+func (a Jobs) Run(env *actor.Env) {
 	c := actor.NewClient(env, a.Timeout)
 	defer c.Close()
 	x := newTransactor(a.Transactions, env, c)

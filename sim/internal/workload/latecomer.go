@@ -20,7 +20,7 @@ const (
 // only from records has forgotten the producer by then. The retry must not be appended again, and
 // the next batch must be accepted. Filler batches may first roll the segment that holds the batch.
 type Latecomer struct {
-	Topic   *Topic // the actor is the only writer of partition 0
+	Topic   *actor.Topic // the actor is the only writer of partition 0
 	Every   time.Duration
 	Timeout time.Duration
 	Before  func() // called before sending the batch whose response is lost; may be nil
@@ -29,9 +29,9 @@ type Latecomer struct {
 }
 
 // Run implements Actor.
-func (a Latecomer) Run(env *Env) {
+func (a Latecomer) Run(env *actor.Env) {
 	p := newProducer(Producer{
-		Topics: []*Topic{a.Topic}, Acks: -1, Idempotent: true, KeepsID: true, RecordsMax: 4, ValueBytes: 100, PartsMax: 1, InFlight: 1,
+		Topics: []*actor.Topic{a.Topic}, Acks: -1, Idempotent: true, KeepsID: true, RecordsMax: 4, ValueBytes: 100, PartsMax: 1, InFlight: 1,
 		Every: a.Every, Timeout: a.Timeout,
 	}, env, actor.NewClient(env, a.Timeout), actor.NewBatchMaker(env))
 	defer p.client.Close()
@@ -127,7 +127,7 @@ func (l *latecomer) push() {
 
 // once sends one batch to partition 0 and waits for the result. It returns nil if no batch was
 // sent.
-func (p *producer) once(topic *Topic) *outBatch {
+func (p *producer) once(topic *actor.Topic) *outBatch {
 	to, link := p.client.Lead(topic, 0)
 	if link == nil {
 		return nil

@@ -12,6 +12,8 @@ import (
 
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/workload"
 )
 
@@ -114,7 +116,7 @@ func dropBatch(p *kmsg.FetchResponseTopicPartition) {
 var untruths = []struct {
 	name   string
 	lies   func() lies
-	actors func(b *harness, topics []*workload.Topic)
+	actors func(b *harness, topics []*actor.Topic)
 	found  []string // checker and anomaly; or "failure"
 }{
 	{name: "acks and loses", lies: onRequest(20, func(req *kmsg.ProduceRequest) kmsg.Response { return acked(req, -1) }),
@@ -198,11 +200,11 @@ var untruths = []struct {
 		}}
 	}, actors: sessions, found: []string{"lookups session-differs"}},
 	{name: "hands a producer id out again", lies: onResponse(2, func(resp *kmsg.InitProducerIDResponse) { resp.ProducerID-- }),
-		actors: func(b *harness, _ []*workload.Topic) {
+		actors: func(b *harness, _ []*actor.Topic) {
 			b.run("ids", workload.IDTaker{Every: 300 * time.Millisecond, Timeout: time.Second})
 		}, found: []string{"idempotence id-reused"}},
 	{name: "forgets a producer", lies: onResponse(20, func(resp *kmsg.ProduceResponse) { resp.Topics[0].Partitions[0].ErrorCode = 45 }),
-		actors: func(b *harness, topics []*workload.Topic) {
+		actors: func(b *harness, topics []*actor.Topic) {
 			p := producer(topics)
 			p.Idempotent, p.KeepsID, p.InFlight = true, true, 1
 			b.run("p", p)
@@ -281,7 +283,7 @@ var untruths = []struct {
 		return &kmsg.DeleteRecordsResponse{Version: del.Version, Topics: []kmsg.DeleteRecordsResponseTopic{
 			{Topic: t.Topic, Partitions: []kmsg.DeleteRecordsResponseTopicPartition{p}},
 		}}
-	}), actors: func(b *harness, topics []*workload.Topic) {
+	}), actors: func(b *harness, topics []*actor.Topic) {
 		produceAndFetch(b, topics)
 		b.run("admin", workload.Admin{Topics: topics, Every: 100 * time.Millisecond, Timeout: time.Second, DeleteRecords: true})
 	}, found: []string{"retention log-start-back", "retention deleted-read"}},
@@ -293,7 +295,7 @@ var untruths = []struct {
 	{name: "forgets a setting", lies: onResponse(4, func(resp *kmsg.DescribeConfigsResponse) {
 		c := &resp.Resources[0].Configs[0]
 		c.Source, c.Value = kmsg.ConfigSourceDynamicTopicConfig, kmsg.StringPtr("12345")
-	}), actors: func(b *harness, topics []*workload.Topic) {
+	}), actors: func(b *harness, topics []*actor.Topic) {
 		b.run("s", workload.Setting{Topic: topics[0], Every: 50 * time.Millisecond, Timeout: time.Second})
 	}, found: []string{"registers not-linearizable"}},
 	{name: "replaces no settings", lies: onRequest(1, func(alter *kmsg.AlterConfigsRequest) kmsg.Response {
@@ -302,17 +304,17 @@ var untruths = []struct {
 		one.ResourceType, one.ResourceName = alter.Resources[0].ResourceType, alter.Resources[0].ResourceName
 		resp.Resources = append(resp.Resources, one)
 		return resp
-	}), actors: func(b *harness, topics []*workload.Topic) {
+	}), actors: func(b *harness, topics []*actor.Topic) {
 		b.run("admin", workload.Admin{Topics: topics[:1], Every: 20 * time.Millisecond, Timeout: time.Second, Configs: true})
 	}, found: []string{"registers not-linearizable"}},
 	{name: "omits members from a LeaveGroup response", lies: onResponse(1, func(resp *kmsg.LeaveGroupResponse) { resp.Members = nil }),
-		actors: func(b *harness, topics []*workload.Topic) {
+		actors: func(b *harness, topics []*actor.Topic) {
 			b.run("m", member("g", topics))
 			b.run("admin", workload.Admin{Topics: topics, Groups: []string{"g"}, Evicts: true, Every: 100 * time.Millisecond, Timeout: time.Second})
 		}, found: []string{"failure"}},
 	{name: "accepts an unsupported version", lies: onResponse(1, func(resp *kmsg.UpdateFeaturesResponse) { resp.ErrorCode, resp.Results = 0, nil }),
-		actors: func(b *harness, _ []*workload.Topic) {
-			operator := workload.NewOperator(b.env("operator"), time.Second)
+		actors: func(b *harness, _ []*actor.Topic) {
+			operator := operations.NewOperator(b.env("operator"), time.Second)
 			defer operator.Close()
 			if err := operator.UpdateFeatures(true); err != nil {
 				b.t.Error(err)
@@ -324,7 +326,7 @@ var untruths = []struct {
 				resp.Topics[i].Partitions = all[:len(all)-1]
 			}
 		}
-	}), actors: func(b *harness, topics []*workload.Topic) {
+	}), actors: func(b *harness, topics []*actor.Topic) {
 		b.run("admin", workload.Admin{Topics: topics, Every: 100 * time.Millisecond, Timeout: time.Second, AddPartitions: 4})
 	}, found: []string{"registers partitions-lost"}},
 	{name: "brings a deleted topic back", lies: func() lies {
@@ -340,7 +342,7 @@ var untruths = []struct {
 				}
 			}
 		})()
-	}, actors: func(b *harness, _ []*workload.Topic) {
+	}, actors: func(b *harness, _ []*actor.Topic) {
 		b.run("admin", workload.Admin{Every: 50 * time.Millisecond, Timeout: time.Second, Churn: keeps("churn", 1)})
 	}, found: []string{"registers topic-back"}},
 	{name: "names no leader", lies: onResponse(1, func(resp *kmsg.MetadataResponse) {
@@ -352,7 +354,7 @@ var untruths = []struct {
 	}), actors: produceAndFetch, found: []string{"liveness unserved"}},
 	{name: "stops responding", lies: onFetch(1, func(p *kmsg.FetchResponseTopicPartition) {
 		p.RecordBatches = nil
-	}), actors: func(b *harness, topics []*workload.Topic) {
+	}), actors: func(b *harness, topics []*actor.Topic) {
 		c := consumer(topics)
 		c.Lookups, c.Seeks = 0, 0
 		b.run("p", producer(topics))
@@ -360,7 +362,7 @@ var untruths = []struct {
 	}, found: []string{"liveness no-progress"}},
 }
 
-func produceAndFetch(b *harness, topics []*workload.Topic) {
+func produceAndFetch(b *harness, topics []*actor.Topic) {
 	p := producer(topics)
 	p.PartsMax = 1
 	b.run("p1", p)
@@ -369,14 +371,14 @@ func produceAndFetch(b *harness, topics []*workload.Topic) {
 	b.run("c2", consumer(topics))
 }
 
-func lookups(b *harness, topics []*workload.Topic) {
+func lookups(b *harness, topics []*actor.Topic) {
 	b.run("p", producer(topics))
 	c := consumer(topics)
 	c.Lookups = 1000
 	b.run("c", c)
 }
 
-func polls(b *harness, topics []*workload.Topic) {
+func polls(b *harness, topics []*actor.Topic) {
 	p := producer(topics)
 	b.run("p1", p)
 	for _, name := range []string{"c1", "c2", "c3"} {
@@ -386,7 +388,7 @@ func polls(b *harness, topics []*workload.Topic) {
 	}
 }
 
-func sessions(b *harness, topics []*workload.Topic) {
+func sessions(b *harness, topics []*actor.Topic) {
 	b.run("p1", producer(topics))
 	c := consumer(topics)
 	c.Sessions, c.Seeks, c.Lookups = true, 0, 0
@@ -403,17 +405,17 @@ func committed(resp *kmsg.OffsetFetchResponse) (offset *int64, metadata **string
 	return &p.Offset, &p.Metadata
 }
 
-func outsiders(b *harness, topics []*workload.Topic) {
+func outsiders(b *harness, topics []*actor.Topic) {
 	b.run("o1", outsider(topics))
 	b.run("o2", outsider(topics))
 }
 
-func groups(b *harness, topics []*workload.Topic) { members(b, topics, 40, time.Second) }
+func groups(b *harness, topics []*actor.Topic) { members(b, topics, 40, time.Second) }
 
 // restless runs members that leave often, so there are several generations.
-func restless(b *harness, topics []*workload.Topic) { members(b, topics, 400, 200*time.Millisecond) }
+func restless(b *harness, topics []*actor.Topic) { members(b, topics, 400, 200*time.Millisecond) }
 
-func members(b *harness, topics []*workload.Topic, leaves int, away time.Duration) {
+func members(b *harness, topics []*actor.Topic, leaves int, away time.Duration) {
 	b.run("p", producer(topics))
 	for _, name := range []string{"m1", "m2", "m3"} {
 		m := member("g", topics)

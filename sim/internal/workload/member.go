@@ -24,7 +24,7 @@ const (
 // and commits offsets, and acts as the group leader when chosen.
 type Member struct {
 	Group      string
-	Topics     []*Topic
+	Topics     []*actor.Topic
 	InstanceID string        // static membership, "" for none
 	Session    time.Duration // session timeout
 	Rebalance  time.Duration // rebalance timeout
@@ -46,7 +46,7 @@ type Member struct {
 }
 
 // Run implements Actor.
-func (a Member) Run(env *Env) { newMember(a, actor.NewClient(env, a.Timeout)).run() }
+func (a Member) Run(env *actor.Env) { newMember(a, actor.NewClient(env, a.Timeout)).run() }
 
 func newMember(a Member, c *actor.Client) *member {
 	return &member{Member: a, env: c.Env, fetcher: actor.NewFetcher(c), coordinator: actor.AnyNode, generation: history.Unknown}
@@ -71,7 +71,7 @@ func (m *member) run() {
 type member struct {
 	Member
 	work        func() // replaces the default of reading and committing
-	env         *Env
+	env         *actor.Env
 	fetcher     *actor.Fetcher
 	coordinator int32
 	code        int16 // error code of the coordinator's last response

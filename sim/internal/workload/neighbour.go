@@ -12,7 +12,7 @@ import (
 // (KIP-392). It stays with that replica as long as the replica responds, even if the leader
 // changes.
 type Neighbour struct {
-	Topics   []*Topic
+	Topics   []*actor.Topic
 	Rack     string
 	MaxBytes int32 // per partition
 	MaxWait  time.Duration
@@ -21,7 +21,7 @@ type Neighbour struct {
 }
 
 // Run implements Actor.
-func (a Neighbour) Run(env *Env) {
+func (a Neighbour) Run(env *actor.Env) {
 	n := &neighbour{
 		Neighbour: a, near: map[actor.Part]int32{},
 		consumer: consumer{Consumer: Consumer{Topics: a.Topics}, env: env, fetcher: actor.NewFetcher(actor.NewClient(env, a.Timeout))},

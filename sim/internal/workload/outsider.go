@@ -23,7 +23,7 @@ const outsiderOffsetMax = 1000 // highest offset that it commits, which need not
 // Outsider is an actor that commits and fetches offsets without being a group member, as consumers
 // with manual assignment do. It also deletes offsets and groups, as operators do.
 type Outsider struct {
-	Topics  []*Topic
+	Topics  []*actor.Topic
 	Groups  []string      // the groups may also have members
 	Every   time.Duration // mean time between steps
 	Timeout time.Duration
@@ -33,7 +33,7 @@ type Outsider struct {
 }
 
 // Run implements Actor.
-func (a Outsider) Run(env *Env) {
+func (a Outsider) Run(env *actor.Env) {
 	client := actor.NewClient(env, a.Timeout)
 	defer client.Close()
 	o := &outsider{Outsider: a, env: env, client: client}
@@ -49,14 +49,14 @@ func (a Outsider) Run(env *Env) {
 }
 
 // outside returns a member value for sending requests to a group's coordinator as a non-member.
-func outside(c *actor.Client, group string, topics []*Topic) *member {
+func outside(c *actor.Client, group string, topics []*actor.Topic) *member {
 	return newMember(Member{Group: group, Topics: topics, Timeout: c.CallTimeout}, c)
 }
 
 // outsider is the state of a running Outsider.
 type outsider struct {
 	Outsider
-	env      *Env
+	env      *actor.Env
 	client   *actor.Client
 	perGroup []*member // one per group
 }

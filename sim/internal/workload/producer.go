@@ -24,7 +24,7 @@ const (
 
 // Producer is an actor that appends to the partitions of its topics.
 type Producer struct {
-	Topics     []*Topic
+	Topics     []*actor.Topic
 	Acks       int16 // -1, 1, 0; -1 when idempotent
 	Idempotent bool  // use a producer ID and sequences, and retry failed batches
 	Repeats    bool  // retry without idempotence, which may duplicate records
@@ -44,7 +44,7 @@ type Producer struct {
 }
 
 // Run implements Actor.
-func (a Producer) Run(env *Env) {
+func (a Producer) Run(env *actor.Env) {
 	p := newProducer(a, env, actor.NewClient(env, a.Timeout), actor.NewBatchMaker(env))
 	p.client.Hasty = a.Hasty
 	p.InFlight = min(max(1, p.InFlight), inFlightMax)
@@ -63,7 +63,7 @@ func (a Producer) Run(env *Env) {
 // producer is the state of a running Producer.
 type producer struct {
 	Producer
-	env        *Env
+	env        *actor.Env
 	client     *actor.Client
 	maker      *actor.BatchMaker
 	timer      clock.Timer
@@ -79,7 +79,7 @@ type producer struct {
 
 // newProducer returns a producer without an ID. It may share its client and maker with other
 // producers of the same actor. The caller must stop its timer.
-func newProducer(a Producer, env *Env, c *actor.Client, m *actor.BatchMaker) *producer {
+func newProducer(a Producer, env *actor.Env, c *actor.Client, m *actor.BatchMaker) *producer {
 	return &producer{
 		Producer: a, env: env, client: c, maker: m, timer: env.Clock.NewTimer(0),
 		id: history.Unknown, epoch: history.Unknown, spent: history.Unknown,
@@ -88,7 +88,7 @@ func newProducer(a Producer, env *Env, c *actor.Client, m *actor.BatchMaker) *pr
 
 // lane is a producer's state for one partition.
 type lane struct {
-	topic    *Topic
+	topic    *actor.Topic
 	number   int32
 	sequence int32       // sequence of the next new record
 	unacked  []*outBatch // in sequence order; only for producers that retry
@@ -252,7 +252,7 @@ func (p *producer) inFlight(l *actor.Link) (n int) {
 	return n
 }
 
-func (p *producer) lane(topic *Topic, number int32) *lane {
+func (p *producer) lane(topic *actor.Topic, number int32) *lane {
 	fresh := &lane{topic: topic, number: number, sequence: p.first}
 	return *actor.FindOrAdd(&p.lanes, fresh, func(l *lane) bool { return l.topic == topic && l.number == number })
 }
@@ -363,7 +363,7 @@ func (p *producer) build(batches []*outBatch) *kmsg.ProduceRequest {
 }
 
 // addBatch adds the batch for a partition to a request.
-func addBatch(req *kmsg.ProduceRequest, topic *Topic, number int32, raw []byte) {
+func addBatch(req *kmsg.ProduceRequest, topic *actor.Topic, number int32, raw []byte) {
 	t := actor.FindOrAdd(&req.Topics, kmsg.ProduceRequestTopic{Topic: topic.Spec.Name, TopicID: topic.ID},
 		func(t kmsg.ProduceRequestTopic) bool { return t.TopicID == topic.ID })
 	t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: number, Records: raw})

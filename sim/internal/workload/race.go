@@ -169,7 +169,7 @@ func (x *transactor) echo() {
 
 // stray may write to a partition that the open transaction does not have. In the history, the batch
 // belongs to a transaction that never commits.
-func (x *transactor) stray(topics []*Topic) {
+func (x *transactor) stray(topics []*actor.Topic) {
 	fresh := x.race.fresh // otherwise a late request of an earlier transaction could add the partition
 	if x.race.fresh = false; !x.Shared || !fresh || !x.draws(x.Strays) {
 		return

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // TestRecorder checks that lines are complete and ordered, times are relative to the start, open
@@ -19,8 +19,8 @@ func TestRecorder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		r := newRecorder(t, &out, history.Header{Seed: 9, Scenario: "s"})
-		topic := r.Declare(workload.TopicSpec{Name: "t", Partitions: 2, Durability: history.DurabilityOS, RetentionMs: -1, RetentionBytes: 7}, [16]byte{1})
-		if again := r.Declare(workload.TopicSpec{Name: "t"}, [16]byte{1}); again != topic {
+		topic := r.Declare(actor.TopicSpec{Name: "t", Partitions: 2, Durability: history.DurabilityOS, RetentionMs: -1, RetentionBytes: 7}, [16]byte{1})
+		if again := r.Declare(actor.TopicSpec{Name: "t"}, [16]byte{1}); again != topic {
 			t.Error("a topic was declared twice")
 		}
 		time.Sleep(3 * time.Millisecond)

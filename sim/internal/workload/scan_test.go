@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/records"
-	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // TestScanEndsWhereOffsetsGoBack scans a log in which a power loss zeroed a batch's base offset at
@@ -15,7 +15,7 @@ import (
 func TestScanEndsWhereOffsetsGoBack(t *testing.T) {
 	var out bytes.Buffer
 	r := newRecorder(t, &out, history.Header{})
-	topic := r.Declare(workload.TopicSpec{Name: "t", Partitions: 1, Durability: history.DurabilityOS}, [16]byte{1})
+	topic := r.Declare(actor.TopicSpec{Name: "t", Partitions: 1, Durability: history.DurabilityOS}, [16]byte{1})
 	var raw []byte
 	for _, base := range []int64{5, 6, 0, 8} {
 		b, err := new(records.Writer).Write(&records.Batch{BaseOffset: base, ProducerID: -1, Records: []records.Record{{Value: []byte("v")}}})
@@ -24,7 +24,7 @@ func TestScanEndsWhereOffsetsGoBack(t *testing.T) {
 		}
 		raw = append(raw, b...)
 	}
-	workload.NewScanner(r).Scan(1, topic, 0, raw, true)
+	actor.NewScanner(r).Scan(1, topic, 0, raw, true)
 	h := loadHistory(t, r, &out)
 	var got []int64
 	for _, op := range h.Ops {

@@ -38,13 +38,13 @@ var codecSettings = [...]string{"producer", "zstd", "lz4", "snappy", "gzip", "un
 
 // Setting is an actor that only writes and reads one setting of one topic.
 type Setting struct {
-	Topic   *Topic
+	Topic   *actor.Topic
 	Every   time.Duration
 	Timeout time.Duration
 }
 
 // Run implements Actor.
-func (a Setting) Run(env *Env) {
+func (a Setting) Run(env *actor.Env) {
 	client := actor.NewClient(env, a.Timeout)
 	defer client.Close()
 	for !env.Stopping() {
@@ -109,7 +109,7 @@ func (d *admin) readBack() {
 }
 
 // alterSetting sends one request to change a topic's setting. Nil deletes the setting.
-func alterSetting(c *actor.Client, topic *Topic, name string, value *string) {
+func alterSetting(c *actor.Client, topic *actor.Topic, name string, value *string) {
 	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return
@@ -137,7 +137,7 @@ func alterSetting(c *actor.Client, topic *Topic, name string, value *string) {
 
 // replaceSettings replaces all settings of a topic and records one operation per entry in values. A
 // nil value stands for a setting that may exist and is deleted.
-func replaceSettings(c *actor.Client, topic *Topic, values map[string]*string) {
+func replaceSettings(c *actor.Client, topic *actor.Topic, values map[string]*string) {
 	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return
@@ -171,7 +171,7 @@ func replaceSettings(c *actor.Client, topic *Topic, values map[string]*string) {
 
 // describeSetting reads a topic's setting from a node once. final is true if the setting no longer
 // changes.
-func describeSetting(c *actor.Client, node int32, topic *Topic, name string, final bool) {
+func describeSetting(c *actor.Client, node int32, topic *actor.Topic, name string, final bool) {
 	l := c.Link(node)
 	if l == nil {
 		return

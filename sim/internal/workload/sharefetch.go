@@ -162,7 +162,7 @@ func (m *sharer) take(s *shareSession, x *shareExchange, p actor.Part, got *kmsg
 	for _, a := range got.AcquiredRecords {
 		for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
 			i := slices.IndexFunc(records, func(r history.Record) bool { return r.Offset == offset })
-			if i < 0 && offset < end && slices.ContainsFunc(m.Topics, func(t *Topic) bool { return t.ID == p.Topic && t.Spec.Sparse() }) {
+			if i < 0 && offset < end && slices.ContainsFunc(m.Topics, func(t *actor.Topic) bool { return t.ID == p.Topic && t.Spec.Sparse() }) {
 				s.gaps[p] = append(s.gaps[p], offset)
 				continue
 			}

@@ -17,7 +17,7 @@ import (
 // rejects or renews each of them, or forgets them. From Env.Calm on, it accepts every record.
 type Sharer struct {
 	Group  string
-	Topics []*Topic
+	Topics []*actor.Topic
 	// Configs holds the group's properties, which the member sets before it joins.
 	Configs [][2]string
 	// Limit is the group's delivery limit.
@@ -58,7 +58,7 @@ type shareSession struct {
 }
 
 // Run implements Actor.
-func (s Sharer) Run(env *Env) {
+func (s Sharer) Run(env *actor.Env) {
 	for life, configured := 1, false; !env.Stopping(); life++ {
 		m := &sharer{
 			Sharer: s, Client: actor.NewClient(env, s.Timeout), id: fmt.Sprintf("%s-%d", env.Name, life),

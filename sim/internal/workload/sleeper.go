@@ -14,15 +14,15 @@ const sleeperBatchesMax = 3
 // other clients cause compaction and retention, and faults move the leader. Half of the time it has
 // lost its last response, and retries that batch when it wakes. It stops sleeping at Env.Calm.
 type Sleeper struct {
-	Topic   *Topic
+	Topic   *actor.Topic
 	Sleep   time.Duration // the mean
 	Timeout time.Duration
 }
 
 // Run implements Actor.
-func (a Sleeper) Run(env *Env) {
+func (a Sleeper) Run(env *actor.Env) {
 	p := newProducer(Producer{
-		Topics: []*Topic{a.Topic}, Acks: -1, Idempotent: true, RecordsMax: 3, ValueBytes: 40, PartsMax: 1, InFlight: 1, Timeout: a.Timeout,
+		Topics: []*actor.Topic{a.Topic}, Acks: -1, Idempotent: true, RecordsMax: 3, ValueBytes: 40, PartsMax: 1, InFlight: 1, Timeout: a.Timeout,
 	}, env, actor.NewClient(env, a.Timeout), actor.NewBatchMaker(env))
 	defer p.client.Close()
 	defer p.timer.Stop()

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/internal/workload"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // TestStatesOnce checks that each partition state is recorded once, regardless of the node. A state
@@ -34,7 +34,7 @@ func TestStatesOnce(t *testing.T) {
 	}
 	var out bytes.Buffer
 	r := newRecorder(t, &out, history.Header{})
-	s := workload.NewStateScanner(r)
+	s := actor.NewStateScanner(r)
 	s.Scan(1, images[0])
 	s.Scan(1, images[1])
 	s.Scan(2, images[1])

@@ -25,7 +25,7 @@ const (
 type StreamThread struct {
 	Group, Process string
 	InstanceID     string // empty for a dynamic member
-	Input          *Topic
+	Input          *actor.Topic
 	// Standbys and Session are the group's settings on the brokers.
 	Standbys           int
 	Session, Rebalance time.Duration
@@ -35,7 +35,7 @@ type StreamThread struct {
 // streamThread is the state of a running StreamThread.
 type streamThread struct {
 	StreamThread
-	env         *Env
+	env         *actor.Env
 	client      *actor.Client
 	coordinator int32
 
@@ -56,7 +56,7 @@ type streamThread struct {
 }
 
 // Run implements Actor.
-func (a StreamThread) Run(env *Env) {
+func (a StreamThread) Run(env *actor.Env) {
 	t := &streamThread{StreamThread: a, env: env, client: actor.NewClient(env, a.Timeout), coordinator: actor.AnyNode, lag: map[history.Task]int64{}}
 	defer t.client.Close()
 	for !env.Stopping() {

@@ -19,11 +19,11 @@ const callLimit = 10 * time.Second // timeout of each call in CreateTopics and F
 
 // CreateTopics creates and declares topics. It retries rejected requests until limit has passed. It
 // accepts an existing topic as it is.
-func CreateTopics(env *Env, specs []TopicSpec, limit time.Duration) ([]*Topic, error) {
+func CreateTopics(env *actor.Env, specs []actor.TopicSpec, limit time.Duration) ([]*actor.Topic, error) {
 	c := actor.NewClient(env, callLimit)
 	defer c.Close()
 	until := env.Clock.Mono().Add(limit)
-	var topics []*Topic
+	var topics []*actor.Topic
 	for _, spec := range specs {
 		for {
 			topic, code := createOrFind(c, spec)
@@ -41,7 +41,7 @@ func CreateTopics(env *Env, specs []TopicSpec, limit time.Duration) ([]*Topic, e
 }
 
 // settings returns the spec's topic settings, sorted by name.
-func settings(s *TopicSpec) (all [][2]string) {
+func settings(s *actor.TopicSpec) (all [][2]string) {
 	configs := map[string]string{
 		actor.DurabilitySetting: string(s.Durability), "retention.ms": strconv.FormatInt(s.RetentionMs, 10), "retention.bytes": strconv.FormatInt(s.RetentionBytes, 10),
 	}
@@ -69,7 +69,7 @@ func settings(s *TopicSpec) (all [][2]string) {
 }
 
 // createOrFind is like createTopic, but accepts an existing topic.
-func createOrFind(c *actor.Client, spec TopicSpec) (*Topic, int16) {
+func createOrFind(c *actor.Client, spec actor.TopicSpec) (*actor.Topic, int16) {
 	topic, code := createTopic(c, spec)
 	if kafka.ErrorCode(code) == kafka.ErrTopicAlreadyExists {
 		topic = findTopic(c, spec)
@@ -79,7 +79,7 @@ func createOrFind(c *actor.Client, spec TopicSpec) (*Topic, int16) {
 
 // createTopic sends one request to create a topic. It returns nil unless the topic is known to have
 // been created. The error code is 0 if there was no response.
-func createTopic(c *actor.Client, spec TopicSpec) (*Topic, int16) {
+func createTopic(c *actor.Client, spec actor.TopicSpec) (*actor.Topic, int16) {
 	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return nil, 0
@@ -107,7 +107,7 @@ func createTopic(c *actor.Client, spec TopicSpec) (*Topic, int16) {
 		return nil, 0
 	}
 	response := &resp.Topics[0]
-	var topic *Topic
+	var topic *actor.Topic
 	if response.ErrorCode == 0 && resp.Version >= actor.CreateTopicID {
 		topic = c.Env.Recorder.Declare(spec, response.TopicID)
 	} else if response.ErrorCode == 0 {
@@ -125,7 +125,7 @@ func createTopic(c *actor.Client, spec TopicSpec) (*Topic, int16) {
 
 // findTopic declares a topic that was created by a request without a response. It returns nil if
 // the topic is not visible yet.
-func findTopic(c *actor.Client, spec TopicSpec) *Topic {
+func findTopic(c *actor.Client, spec actor.TopicSpec) *actor.Topic {
 	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return nil
@@ -140,7 +140,7 @@ func findTopic(c *actor.Client, spec TopicSpec) *Topic {
 }
 
 // deleteTopic sends one request to delete a topic.
-func deleteTopic(c *actor.Client, topic *Topic) (gone bool) {
+func deleteTopic(c *actor.Client, topic *actor.Topic) (gone bool) {
 	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return false

@@ -18,7 +18,7 @@ const transformBytes = 2 << 10
 type Transformer struct {
 	Member
 	Transactions
-	Outputs []*Topic
+	Outputs []*actor.Topic
 	// Quits is the number of transactions per 1000 during which the actor leaves the group. If it
 	// leaves before committing offsets, that commit must be rejected. If it leaves afterwards,
 	// other members take over its partitions while the offsets are pending.
@@ -26,7 +26,7 @@ type Transformer struct {
 }
 
 // Run implements Actor.
-func (a Transformer) Run(env *Env) {
+func (a Transformer) Run(env *actor.Env) {
 	t := &transformer{member: newMember(a.Member, actor.NewClient(env, a.Timeout)), outputs: a.Outputs, quits: a.Quits, from: map[*actor.Cursor]int64{}}
 	t.producer = newTransactor(a.Transactions, env, t.member.fetcher.Client)
 	t.member.work = t.transform
@@ -38,7 +38,7 @@ func (a Transformer) Run(env *Env) {
 type transformer struct {
 	member   *member
 	producer *transactor
-	outputs  []*Topic
+	outputs  []*actor.Topic
 	quits    int
 	from     map[*actor.Cursor]int64 // the first uncommitted offset
 }

@@ -69,7 +69,7 @@ type Ending struct {
 // batches of a transaction.
 type transactor struct {
 	Transactions
-	env    *Env
+	env    *actor.Env
 	client *actor.Client
 	maker  *actor.BatchMaker
 	id     string // transactional ID, or ""
@@ -90,7 +90,7 @@ type transactor struct {
 
 // txnLane is a transactional producer's state for one partition.
 type txnLane struct {
-	topic    *Topic
+	topic    *actor.Topic
 	number   int32
 	sequence int32 // sequence of the next record
 	batches  []*txnBatch
@@ -107,7 +107,7 @@ type txnBatch struct {
 	call    *actor.Call
 }
 
-func newTransactor(a Transactions, env *Env, c *actor.Client) *transactor {
+func newTransactor(a Transactions, env *actor.Env, c *actor.Client) *transactor {
 	return &transactor{
 		Transactions: a, env: env, client: c, maker: actor.NewBatchMaker(env), at: actor.AnyNode, by: history.Unknown, epoch: history.Unknown,
 	}
@@ -382,7 +382,7 @@ func (x *transactor) settle(outcome history.Outcome) {
 }
 
 // put queues a batch of new records for a partition.
-func (x *transactor) put(topic *Topic, number int32, n int) {
+func (x *transactor) put(topic *actor.Topic, number int32, n int) {
 	l := *actor.FindOrAdd(&x.lanes, &txnLane{topic: topic, number: number}, func(l *txnLane) bool { return l.topic == topic && l.number == number })
 	b := &txnBatch{lane: l, base: l.sequence}
 	var err error
@@ -397,7 +397,7 @@ func (x *transactor) put(topic *Topic, number int32, n int) {
 }
 
 // write writes all queued batches.
-func (x *transactor) write(topics []*Topic) stepResult {
+func (x *transactor) write(topics []*actor.Topic) stepResult {
 	if f := x.addPartitions(); f != stepOK {
 		return f
 	}

@@ -35,21 +35,18 @@ type SharedGroups struct {
 	Timeout            time.Duration
 }
 
-// Venue is the released name of the field in which clients embed their SharedGroups.
-type Venue = SharedGroups
-
 // rebalanceLong is a rebalance timeout that no run reaches.
 const rebalanceLong = int32(time.Hour / time.Millisecond)
 
 // groupClient is a client of a SharedGroups.
 type groupClient struct {
-	Venue
+	SharedGroups
 	*actor.Client
 	coordinators map[actor.Role]int32
 }
 
 func (v SharedGroups) attend(env *actor.Env) *groupClient {
-	return &groupClient{Venue: v, Client: actor.NewClient(env, v.Timeout), coordinators: map[actor.Role]int32{}}
+	return &groupClient{SharedGroups: v, Client: actor.NewClient(env, v.Timeout), coordinators: map[actor.Role]int32{}}
 }
 
 // active reports whether the actor may still change anything.
@@ -136,7 +133,7 @@ func (a *groupClient) commit(group, member string, instance *string, epoch int32
 // change its subscription, revoke partitions late, and hesitate or die between a join and its sync.
 // It may also abandon a new member ID, and commit long after its membership has ended.
 type ChurningMember struct {
-	Venue
+	SharedGroups
 	Protocols []Protocol
 	Static    bool
 }

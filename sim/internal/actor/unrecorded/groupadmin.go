@@ -15,7 +15,7 @@ const committerID = "committer"
 
 // Committer commits offsets without being a member, with and without transactions. It keeps some
 // transactions open for longer than the retention time, and abandons some.
-type Committer struct{ Venue }
+type Committer struct{ SharedGroups }
 
 // Run implements Actor.
 func (c Committer) Run(env *actor.Env) {
@@ -64,7 +64,7 @@ func (a *groupClient) commitInTransaction() {
 // offsets, and deletes and creates the transient topic. It also sets and deletes the offsets of its own
 // share groups, and checks them after Env.Calm.
 type GroupAdmin struct {
-	Venue
+	SharedGroups
 	Every time.Duration // mean time between requests
 }
 

@@ -15,7 +15,7 @@ import (
 // RandomAdmin changes the topics, the configuration and the offsets of the groups of RandomMembers, and describes and
 // deletes the groups. The audits of the coordinator check each response.
 type RandomAdmin struct {
-	Venue
+	SharedGroups
 	// Names lists the topics that the client creates and extends. It deletes all but the first of them.
 	Names []string
 	Every time.Duration // mean time between requests

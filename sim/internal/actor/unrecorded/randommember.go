@@ -15,7 +15,7 @@ import (
 // responses, sends stale epochs, shares instance IDs, and stalls. The audits of the coordinator check each response.
 type RandomMember struct {
 	// SharedGroups.Groups lists the groups that the member usually joins.
-	Venue
+	SharedGroups
 	Protocol Protocol
 	// Others lists the groups of other protocols, which the member rarely tries to join.
 	Others []string

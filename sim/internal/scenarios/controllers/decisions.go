@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/ctlmodel"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -55,25 +57,25 @@ func QuorumChanges() harness.Scenario {
 		About: "an operator removes and adds voters while the active controller fails, and a client sends arbitrary fetches and descriptions to all controllers: " +
 			"each response matches the log and the voters",
 		Plan: func(d *harness.Draw) harness.Plan {
-			probe := workload.QuorumProbe{MetadataReader: draws.MetadataReader(draws.ThreeNodes.Voters)}
+			probe := operations.QuorumProbe{MetadataReader: draws.MetadataReader(draws.ThreeNodes.Voters)}
 			probe.Every = 20 * time.Millisecond
 			return harness.Plan{
 				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					admin := workload.Admin{Topics: topics, Every: 100 * time.Millisecond, Timeout: draws.ClientTimeout, Configs: true}
 					return append(draws.SlowWriter(d.Rand, topics), admin, draws.MetadataReader(draws.ThreeNodes.Voters))
 				},
-				Unrecorded: func([]*workload.Topic) []workload.Actor { return []workload.Actor{probe} },
+				Unrecorded: func([]*actor.Topic) []actor.Actor { return []actor.Actor{probe} },
 				Script:     func(s *harness.Stage) { changeVoters(s, probe.Controllers) },
 			}
 		},
 	}
 }
 
-func changeVoters(s *harness.Stage, controllers []workload.Controller) {
+func changeVoters(s *harness.Stage, controllers []operations.Controller) {
 	env := s.Env("voters")
 	env.Stop = nil // the last round restores all voters, because one node may stay offline after the heal
-	v := workload.NewVoterChanger(env, controllers)
+	v := operations.NewVoterChanger(env, controllers)
 	defer v.Close()
 	for s.Next(s.Between(100*time.Millisecond, time.Second)) {
 		nodes, active := slices.Clone(s.World.Nodes()), s.Controller()
@@ -99,7 +101,7 @@ func changeVoters(s *harness.Stage, controllers []workload.Controller) {
 }
 
 // removeNeededVoter isolates one standby controller, and tries to remove the other.
-func removeNeededVoter(s *harness.Stage, v *workload.VoterChanger, standbys []*world.Node) {
+func removeNeededVoter(s *harness.Stage, v *operations.VoterChanger, standbys []*world.Node) {
 	s.World.Fabric.Isolate(standbys[0].Host)
 	defer s.World.Fabric.Rejoin(standbys[0].Host)
 	if s.World.Sleep(time.Second, s.Stop) {

@@ -4,9 +4,10 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -24,7 +25,7 @@ func ClusterGrows() harness.Scenario {
 			return harness.Plan{
 				FullSize: true,
 				Nodes:    joining(d), Later: grown - 1, Topics: topics, Net: draws.LAN(d.Rand), Faults: d.Swarm("net-delay", "disk-slow"), Script: grow,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					return append(draws.ClusterClients(d.Rand, topics), draws.Prober(topics[0]), draws.MetadataReader(grown))
 				},
 			}
@@ -47,7 +48,7 @@ func joining(d *harness.Draw) (nodes []world.NodeConfig) {
 // grow adds the other nodes one at a time while processes crash. When all replicas are in sync, it
 // crashes arbitrary nodes.
 func grow(s *harness.Stage) {
-	operator := workload.NewOperator(s.Env("grow"), harness.OperatorWait)
+	operator := operations.NewOperator(s.Env("grow"), harness.OperatorWait)
 	defer operator.Close()
 	nodes := s.World.Nodes()
 	for i, n := range nodes[1:] {

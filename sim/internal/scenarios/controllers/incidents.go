@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/net/simnet"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -110,7 +110,7 @@ func figureEight(s *harness.Stage) {
 // raftEnd returns the index and term of the last metadata log entry on a controller's disk.
 func raftEnd(n *world.Node) (index int64, term int32) {
 	for _, raw := range harness.FilesIn(n, harness.RaftDir(n), harness.IsRaftLog) {
-		if i, t := workload.LastRaftEntry(raw); i > 0 {
+		if i, t := actor.LastRaftEntry(raw); i > 0 {
 			index, term = i, t
 		}
 	}

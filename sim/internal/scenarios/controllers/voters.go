@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // VoterWiped permanently destroys the disk of one voter at a time.
@@ -30,7 +30,7 @@ func VoterWiped() harness.Scenario {
 
 // wipeVoters wipes one voter at a time, each after all replicas are in sync again.
 func wipeVoters(s *harness.Stage) {
-	operator := workload.NewOperator(s.Env("voters"), harness.OperatorWait)
+	operator := operations.NewOperator(s.Env("voters"), harness.OperatorWait)
 	defer operator.Close()
 	s.Repeat(func() {
 		s.Retry(func() error { return allInSync(s, operator) })
@@ -70,7 +70,7 @@ func wipeVoters(s *harness.Stage) {
 }
 
 // allInSync returns an error if any partition has an out-of-sync replica.
-func allInSync(s *harness.Stage, operator *workload.Operator) error {
+func allInSync(s *harness.Stage, operator *operations.Operator) error {
 	for _, t := range s.Topics {
 		for partition := range t.Partitions() {
 			if replicas, inSync := operator.Replicas(t, partition); len(replicas) == 0 || len(inSync) < len(replicas) {

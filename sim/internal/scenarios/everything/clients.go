@@ -7,6 +7,8 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/protocol/ownership"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/groups"
@@ -29,9 +31,9 @@ func (c *combination) addTransactions() {
 	c.CountIf("transactions", func(e harness.Effects) bool { return e.Completed })
 	c.switchVersion(metaimage.FeatureTransactionVersion, 2)
 	endings := make(chan workload.Ending)
-	c.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+	c.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 		all := producers.TransactionClients(draw, topics[:used], endings)
-		return []workload.Actor{all[1], all[2], all[len(all)-1]} // the consumer, a member and a job
+		return []actor.Actor{all[1], all[2], all[len(all)-1]} // the consumer, a member and a job
 	})
 	if !c.Has("repair") && c.Rand.IntN(2) == 0 {
 		c.AddScript("endings", func(s *harness.Stage) { producers.DisruptEndings(s, endings) })
@@ -40,8 +42,8 @@ func (c *combination) addTransactions() {
 
 func (c *combination) addClassicGroups() {
 	c.ProvenBy("classic-groups", "group-stable group=classic ")
-	c.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
-		return []workload.Actor{draws.Member(draw, "classic", topics), draws.Member(draw, "classic", topics)}
+	c.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
+		return []actor.Actor{draws.Member(draw, "classic", topics), draws.Member(draw, "classic", topics)}
 	})
 }
 
@@ -65,35 +67,35 @@ func (c *combination) addStreamsGroups() {
 
 // switchVersion adds a switch that lowers one of Kafka's features from its newest level for a few seconds.
 func (c *combination) switchVersion(name string, newest int) {
-	level := func(to int) workload.Change {
-		return workload.Change{Features: true, Values: harness.Values(name, fmt.Sprint(to)), Downgrade: to < newest}
+	level := func(to int) operations.Change {
+		return operations.Change{Features: true, Values: harness.Values(name, fmt.Sprint(to)), Downgrade: to < newest}
 	}
 	c.switches = append(c.switches, func(s *switcher) { s.briefly(level(s.Rand.IntN(newest)), level(newest)) })
-	c.invalid = append(c.invalid, func(*harness.Stage) workload.Change { return level(newest + 1) })
+	c.invalid = append(c.invalid, func(*harness.Stage) operations.Change { return level(newest + 1) })
 }
 
 func (c *combination) addQuotas() {
-	quota := func(s *harness.Stage, limits ...string) workload.Change {
+	quota := func(s *harness.Stage, limits ...string) operations.Change {
 		name := draws.OneOf(s.Rand, "producer_byte_rate", "consumer_byte_rate", "request_percentage")
-		return workload.Change{Client: draws.OneOf(s.Rand, s.Clients...), Values: harness.Values(name, draws.OneOf(s.Rand, limits...))}
+		return operations.Change{Client: draws.OneOf(s.Rand, s.Clients...), Values: harness.Values(name, draws.OneOf(s.Rand, limits...))}
 	}
 	applied := false
 	throttle := func(s *switcher) {
 		limit := draws.OneOf(s.Rand, "1", "500", "5000", "9e18")
-		on := workload.Change{Client: draws.OneOf(s.Rand, s.Clients...), Values: harness.Values("producer_byte_rate", limit, "consumer_byte_rate", limit, "request_percentage", limit)}
+		on := operations.Change{Client: draws.OneOf(s.Rand, s.Clients...), Values: harness.Values("producer_byte_rate", limit, "consumer_byte_rate", limit, "request_percentage", limit)}
 		c.Throttled.Store(on.Client, true)
 		applied = s.briefly(on, removal(on)) || applied
 	}
 	c.switches = append(c.switches, throttle, throttle)
-	c.invalid = append(c.invalid, func(s *harness.Stage) workload.Change { return quota(s, "0", "-1") })
+	c.invalid = append(c.invalid, func(s *harness.Stage) operations.Change { return quota(s, "0", "-1") })
 	c.CountIf("quotas", func(harness.Effects) bool { return applied })
 }
 
 // addClusterLevel starts the cluster as an upgrade that is not finalized.
 func (c *combination) addClusterLevel() {
 	c.Tune(func(s *world.Settings) { s.Tuning.FirstLevel = clusterlevel.AutomaticMax })
-	level := func(to metaimage.Level) workload.Change {
-		return workload.Change{Features: true, Values: harness.Values(clusterlevel.Feature, fmt.Sprint(to)), Downgrade: to < metaimage.LevelNewest}
+	level := func(to metaimage.Level) operations.Change {
+		return operations.Change{Features: true, Values: harness.Values(clusterlevel.Feature, fmt.Sprint(to)), Downgrade: to < metaimage.LevelNewest}
 	}
 	requested, finalized := false, false
 	c.CountIf("cluster-level", func(harness.Effects) bool { return finalized })
@@ -108,5 +110,7 @@ func (c *combination) addClusterLevel() {
 			s.mustReject(level(clusterlevel.AutomaticMax))
 		}
 	})
-	c.invalid = append(c.invalid, func(s *harness.Stage) workload.Change { return level(draws.OneOf(s.Rand, 1, metaimage.LevelNewest+1)) })
+	c.invalid = append(c.invalid, func(s *harness.Stage) operations.Change {
+		return level(draws.OneOf(s.Rand, 1, metaimage.LevelNewest+1))
+	})
 }

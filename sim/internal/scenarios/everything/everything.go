@@ -7,11 +7,12 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/objectstore"
 	"github.com/moldau/moldau/sim/internal/scenarios/security"
-	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // Everything lets the seed combine the features of the other scenarios (ADR 0111).
@@ -77,7 +78,7 @@ type combination struct {
 	*harness.FeatureSet
 	// switches turn a feature or a setting on or off. invalid draws changes that must be rejected.
 	switches []func(*switcher)
-	invalid  []func(*harness.Stage) workload.Change
+	invalid  []func(*harness.Stage) operations.Change
 	keys     *security.KeyOperator // nil without encryption
 }
 
@@ -157,9 +158,9 @@ func (c *combination) addBasics() {
 	c.Set("leader.imbalance.check.interval.seconds", draws.OneOf(c.Rand, 1, 300))
 	c.Set("request.timeout.ms", draws.OneOf(c.Rand, 2000, 6000))
 	c.Set(draws.RetentionCheck, draws.OneOf(c.Rand, 300, 2000))
-	c.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+	c.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 		first, second := draws.IdempotentProducer(draw, topics), draws.PlainProducer(draw, topics)
 		first.ValueBytes, second.ValueBytes = min(first.ValueBytes, 256), min(second.ValueBytes, 256) // segments are small
-		return []workload.Actor{first, second, objectstore.Rereader(draw, topics), draws.OneOf(draw, draws.Consumer, draws.SessionConsumer)(draw, topics)}
+		return []actor.Actor{first, second, objectstore.Rereader(draw, topics), draws.OneOf(draw, draws.Consumer, draws.SessionConsumer)(draw, topics)}
 	})
 }

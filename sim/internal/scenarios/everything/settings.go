@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/extremes"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -31,7 +32,7 @@ func (c *combination) addSettings() {
 		c.drawTopicSettings(&c.Topics[i], topics)
 	}
 	clients, draw := c.Clients, c.Rand
-	c.Clients = func(topics []*workload.Topic) (actors []workload.Actor) {
+	c.Clients = func(topics []*actor.Topic) (actors []actor.Actor) {
 		for _, actor := range clients(topics) {
 			actor, changes := extremes.Stretch(draw, actor, clientSettingOneIn)
 			actors, c.Settings = append(actors, actor), append(c.Settings, changes...)
@@ -42,7 +43,7 @@ func (c *combination) addSettings() {
 		dynamic := slices.DeleteFunc(slices.Clone(all), func(s extremes.Setting) bool { return s.Dynamic != config.Cluster || len(s.Brief) == 0 })
 		checked := slices.DeleteFunc(slices.Clone(all), func(s extremes.Setting) bool { return len(s.Invalid) == 0 })
 		c.switches = append(c.switches, func(s *switcher) { s.changeSetting(draws.OneOf(s.Rand, dynamic...)) })
-		c.invalid = append(c.invalid, func(s *harness.Stage) workload.Change {
+		c.invalid = append(c.invalid, func(s *harness.Stage) operations.Change {
 			setting := draws.OneOf(s.Rand, checked...)
 			if setting.Dynamic == config.Fixed && len(setting.Lasting) > 0 {
 				return settingChange(s, setting, setting.Lasting)
@@ -77,14 +78,14 @@ func (c *combination) drawBrokerSettings(all []extremes.Setting) {
 
 // fitsTopics reports whether the topics are valid with the given broker settings.
 func (c *combination) fitsTopics(static config.Map) bool {
-	return !slices.ContainsFunc(c.Topics, func(t workload.TopicSpec) bool {
+	return !slices.ContainsFunc(c.Topics, func(t actor.TopicSpec) bool {
 		own := config.Map{"min.compaction.lag.ms": fmt.Sprint(t.LagMs), "retention.ms": fmt.Sprint(t.RetentionMs), "retention.bytes": fmt.Sprint(t.RetentionBytes)}
 		maps.Copy(own, t.Configs)
 		return config.ValidateTopicSet(config.Layers{Topic: own, Static: static}) != nil
 	})
 }
 
-func (c *combination) drawTopicSettings(t *workload.TopicSpec, all []extremes.Setting) {
+func (c *combination) drawTopicSettings(t *actor.TopicSpec, all []extremes.Setting) {
 	for _, s := range all {
 		if len(s.Lasting) == 0 || t.Configs[s.Name] != "" || c.Rand.IntN(topicSettingOneIn) > 0 {
 			continue
@@ -99,8 +100,8 @@ func (c *combination) drawTopicSettings(t *workload.TopicSpec, all []extremes.Se
 }
 
 // settingChange draws a change of a setting of the brokers or of any topic.
-func settingChange(s *harness.Stage, setting extremes.Setting, choices []string) workload.Change {
-	change := workload.Change{Values: harness.Values(setting.Name, draws.OneOf(s.Rand, choices...))}
+func settingChange(s *harness.Stage, setting extremes.Setting, choices []string) operations.Change {
+	change := operations.Change{Values: harness.Values(setting.Name, draws.OneOf(s.Rand, choices...))}
 	if setting.Scope == config.ScopeTopic {
 		change.Topic = draws.OneOf(s.Rand, s.Topics...)
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/internal/protocol/zones"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/extremes"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -34,14 +36,14 @@ func (c *combination) addRetention() {
 	c.ProvenBy("retention", "log-start-moved topic="+t.Name+" ")
 	t.RetentionMs, t.RetentionBytes = c.edgeOf("retention.ms", 3000, 10_000), c.edgeOf("retention.bytes", -1, 10_000)
 	c.Tune(func(s *world.Settings) { s.Tuning.SegmentBytesMax = 4 << 10 })
-	c.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+	c.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 		admin := workload.Admin{Topics: topics[trimmedTopic:], Every: draws.OneOf(draw, 400*time.Millisecond, 3*time.Second), Timeout: draws.ClientTimeout, DeleteRecords: true}
 		if c.Has("share-groups") || draw.IntN(2) == 0 { // a share group must read all recorded topics
-			return []workload.Actor{admin}
+			return []actor.Actor{admin}
 		}
 		brief := topics[trimmedTopic].Spec
 		brief.Name, brief.Partitions, brief.Transactional = "brief", 1, false
-		return []workload.Actor{admin, workload.Admin{Every: draws.PaceLeast / 2, Timeout: draws.ClientTimeout, Churn: brief, Steps: 60}}
+		return []actor.Actor{admin, workload.Admin{Every: draws.PaceLeast / 2, Timeout: draws.ClientTimeout, Churn: brief, Steps: 60}}
 	})
 	lasts := c.Rand.IntN(5) == 0 // the checker accepts the old limits for longer than a brief change lasts
 	c.switches = append(c.switches, func(s *switcher) {
@@ -115,8 +117,8 @@ func (c *combination) tier(i int) {
 	if alwaysTiered {
 		c.rejects(i, objectstore.TierSwitch, "false")
 		c.rejects(i, "cleanup.policy", "compact,delete")
-		c.invalid = append(c.invalid, func(*harness.Stage) workload.Change {
-			return workload.Change{Values: harness.Values("log.cleanup.policy", "compact")}
+		c.invalid = append(c.invalid, func(*harness.Stage) operations.Change {
+			return operations.Change{Values: harness.Values("log.cleanup.policy", "compact")}
 		})
 	}
 	c.switches = append(c.switches, func(s *switcher) {

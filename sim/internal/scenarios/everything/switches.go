@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -25,7 +26,7 @@ const (
 // switcher is the operator who changes the cluster.
 type switcher struct {
 	*harness.Stage
-	operator *workload.Operator
+	operator *operations.Operator
 	undone   *restorer
 }
 
@@ -34,9 +35,9 @@ func (c *combination) addSwitches() {
 	c.rejects(inputTopic, "no.such.setting", "1")
 	undone := &restorer{}
 	c.Undo = undone.undo
-	c.AddUnrecorded(func(*rand.Rand, []*workload.Topic) []workload.Actor { return []workload.Actor{undone} })
+	c.AddUnrecorded(func(*rand.Rand, []*actor.Topic) []actor.Actor { return []actor.Actor{undone} })
 	c.AddScript("switches", func(stage *harness.Stage) {
-		s := &switcher{Stage: stage, operator: workload.NewOperator(stage.Env("switches"), draws.ClientTimeout), undone: undone}
+		s := &switcher{Stage: stage, operator: operations.NewOperator(stage.Env("switches"), draws.ClientTimeout), undone: undone}
 		defer s.operator.Close()
 		s.World.Trace("run", "features="+strings.Join(c.Chosen, ","))
 		s.World.Trace("run", "settings: "+strings.Join(c.Settings, " "))
@@ -51,11 +52,11 @@ func (c *combination) addSwitches() {
 
 // rejects adds a change of a topic that must be rejected at any time.
 func (c *combination) rejects(topic int, pairs ...string) {
-	c.invalid = append(c.invalid, func(s *harness.Stage) workload.Change { return s.TopicChange(topic, pairs...) })
+	c.invalid = append(c.invalid, func(s *harness.Stage) operations.Change { return s.TopicChange(topic, pairs...) })
 }
 
 // removal returns the change that deletes the values of another change.
-func removal(c workload.Change) workload.Change {
+func removal(c operations.Change) operations.Change {
 	c.Values = maps.Clone(c.Values)
 	for name := range c.Values { //det:ok entries are independent
 		c.Values[name] = ""
@@ -63,7 +64,7 @@ func removal(c workload.Change) workload.Change {
 	return c
 }
 
-func (s *switcher) mustReject(c workload.Change) {
+func (s *switcher) mustReject(c operations.Change) {
 	c.Invalid = true
 	if s.operator.Apply(c) == nil {
 		s.World.Event(history.Event{Kind: history.EventFalseBelief, Node: history.Unknown, Name: "invalid-change: the controller has accepted the change of " + c.String()})
@@ -71,8 +72,8 @@ func (s *switcher) mustReject(c workload.Change) {
 }
 
 // briefly makes a change, and undoes it a little later. It reports whether the change was acknowledged.
-func (s *switcher) briefly(change, undo workload.Change) bool {
-	if !slices.ContainsFunc(s.undone.changes, func(c workload.Change) bool { return c.String() == undo.String() }) {
+func (s *switcher) briefly(change, undo operations.Change) bool {
+	if !slices.ContainsFunc(s.undone.changes, func(c operations.Change) bool { return c.String() == undo.String() }) {
 		s.undone.changes = append(s.undone.changes, undo)
 	}
 	err := s.operator.Apply(change)
@@ -97,17 +98,17 @@ func (s *switcher) restartAll(prepare func(*world.Node)) {
 
 // restorer is a client that undoes all brief changes again after the heal. A request without a response may
 // have taken effect after its undo.
-type restorer struct{ changes []workload.Change }
+type restorer struct{ changes []operations.Change }
 
-// Run implements workload.Actor.
-func (r *restorer) Run(env *workload.Env) {
+// Run implements actor.Actor.
+func (r *restorer) Run(env *actor.Env) {
 	<-env.Calm
 	env.Stop = make(chan struct{}) // the other clients can stop first, which would cancel each connection attempt
 	r.undo(env)
 }
 
-func (r *restorer) undo(env *workload.Env) {
-	operator := workload.NewOperator(env, draws.ClientTimeout)
+func (r *restorer) undo(env *actor.Env) {
+	operator := operations.NewOperator(env, draws.ClientTimeout)
 	defer operator.Close()
 	until := env.Clock.Mono().Add(harness.ProgressMax)
 	for _, change := range slices.Backward(r.changes) {

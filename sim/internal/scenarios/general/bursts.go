@@ -8,9 +8,9 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -33,7 +33,7 @@ func BurstsDuringFailover() harness.Scenario {
 			return harness.Plan{
 				Nodes: nodes, Topics: topics, Net: draws.LAN(d.Rand), Resettle: resettle, Settle: true,
 				Faults: d.Swarm("kill", "pause", "kill-at", "net-delay", "net-spikes", "net-lost-replies", "net-reset", "net-partition", "disk-slow"),
-				Clients: func(topics []*workload.Topic) (clients []workload.Actor) {
+				Clients: func(topics []*actor.Topic) (clients []actor.Actor) {
 					for i := range 3 {
 						p := draws.IdempotentProducer(d.Rand, topics[:2])
 						p.InFlight, p.Burst, p.KeepsID, p.Expires = 5, 4, i > 0, 0
@@ -58,7 +58,7 @@ func BurstsDuringFailover() harness.Scenario {
 func slowChanges(s *harness.Stage) {
 	coordinator := func() *world.Node {
 		name := draws.OneOf(s.Rand, kafka.TransactionsTopicName, kafka.OffsetsTopicName)
-		return s.Leader(&workload.Topic{Spec: workload.TopicSpec{Name: name}}, 0)
+		return s.Leader(&actor.Topic{Spec: actor.TopicSpec{Name: name}}, 0)
 	}
 	for s.Next(s.Between(time.Second, 6*time.Second)) {
 		whom, files := coordinator, []string{"/__transaction_state-", "/__consumer_offsets-"}

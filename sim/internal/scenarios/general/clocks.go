@@ -3,6 +3,7 @@ package general
 import (
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -22,12 +23,12 @@ func Clocks() harness.Scenario {
 			return harness.Plan{
 				Nodes: draws.GroupNode(d.Rand), Topics: draws.Topics(d.Rand, 2), Net: draws.AnyNet(d.Rand), Settle: true, Prompt: promptMax,
 				Faults: d.Swarm("clock-drift", "clock-coarse", "net-fragments").With(draws.FrequentFaults(2*time.Second, "clock-jump")...),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					waits := draws.Consumer(d.Rand, topics)
 					waits.MinBytes, waits.MaxBytes, waits.MaxWait = 64<<10, 128<<10, 500*time.Millisecond
 					steady := draws.Member(d.Rand, "g", topics)
 					steady.Deaths, steady.Leaves = 0, 0
-					return []workload.Actor{
+					return []actor.Actor{
 						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), waits, draws.SessionConsumer(d.Rand, topics), steady,
 						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, Configs: true},
 					}

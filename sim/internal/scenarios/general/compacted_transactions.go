@@ -8,10 +8,11 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
-	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // CompactedTransactions combines transactions, compaction and groups under failovers, because bugs hide in their
@@ -30,10 +31,10 @@ func CompactedTransactions() harness.Scenario {
 			g.Set("request.timeout.ms", draws.OneOf(d.Rand, 2000, 6000)) // with the first, a held marker arrives after its retry
 			g.Set(draws.RetentionCheck, 1000)
 			g.FewFaults("net-resets")
-			g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+			g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 				sharing := draws.IdempotentProducer(draw, topics[1:])
 				sharing.ValueBytes = min(sharing.ValueBytes, 256)
-				return []workload.Actor{sharing, draws.Member(draw, "plain", topics[:1])}
+				return []actor.Actor{sharing, draws.Member(draw, "plain", topics[:1])}
 			})
 			producers.Transact(g)
 			if g.Evicts {
@@ -48,11 +49,11 @@ func CompactedTransactions() harness.Scenario {
 
 // ReplaceReplicas reassigns one partition after another, including those of the coordinators. Each new
 // replica derives its state from a log that the cleaner has changed. It counts the accepted requests.
-func ReplaceReplicas(s *harness.Stage, topics []*workload.Topic, internal ...string) (accepted int) {
-	operator := workload.NewOperator(s.Env("move"), draws.ClientTimeout)
+func ReplaceReplicas(s *harness.Stage, topics []*actor.Topic, internal ...string) (accepted int) {
+	operator := operations.NewOperator(s.Env("move"), draws.ClientTimeout)
 	defer operator.Close()
 	for _, name := range internal {
-		topics = append(slices.Clip(topics), &workload.Topic{Spec: workload.TopicSpec{Name: name}})
+		topics = append(slices.Clip(topics), &actor.Topic{Spec: actor.TopicSpec{Name: name}})
 	}
 	for s.Next(s.Between(500*time.Millisecond, 3*time.Second)) {
 		topic := draws.OneOf(s.Rand, topics...)
@@ -69,7 +70,7 @@ func ReplaceReplicas(s *harness.Stage, topics []*workload.Topic, internal ...str
 
 // togetherTopics draws an input and a compacted output. Half of the runs have a second output, whose
 // retention deletes records within seconds. The topics have few partitions, so that segments fill.
-func togetherTopics(d *harness.Draw) []workload.TopicSpec {
+func togetherTopics(d *harness.Draw) []actor.TopicSpec {
 	topics := draws.ReplicatedTopics(d.Rand, 2+d.Rand.IntN(2), 3, 2)
 	for i := range topics {
 		t := &topics[i]

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // The range of mean idle times of the clients in seldom. Many idle periods exceed the session
@@ -32,7 +32,7 @@ func IdleClients() harness.Scenario {
 			for i := range p.Nodes {
 				p.Nodes[i].Own = append(p.Nodes[i].Own, own...)
 			}
-			p.Clients = func(topics []*workload.Topic) []workload.Actor { return restingClients(d.Rand, topics) }
+			p.Clients = func(topics []*actor.Topic) []actor.Actor { return restingClients(d.Rand, topics) }
 			return p
 		},
 	}
@@ -53,11 +53,11 @@ func unhurried(draw *rand.Rand) []config.Property {
 }
 
 // restingClients is like ClusterClients, with idle periods and long fetch waits.
-func restingClients(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+func restingClients(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 	rests := func() time.Duration { return restLeast + time.Duration(draw.Int64N(int64(restMost-restLeast))) }
 	repeats, once, waits, session, grouped := draws.IdempotentProducer(draw, topics), draws.PlainProducer(draw, topics), draws.Consumer(draw, topics), draws.SessionConsumer(draw, topics), draws.Member(draw, "g", topics)
 	repeats.Rests, once.Rests, waits.Rests, session.Rests, grouped.Rests = rests(), rests(), rests(), rests(), rests()
 	waits.MinBytes, waits.MaxWait = draws.OneOf[int32](draw, 1, 64<<10), draws.OneOf(draw, time.Second, 4*time.Second)
 	session.MaxWait = draws.OneOf(draw, 100*time.Millisecond, 2*time.Second)
-	return []workload.Actor{repeats, once, waits, session, grouped}
+	return []actor.Actor{repeats, once, waits, session, grouped}
 }

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/rejections"
 )
 
@@ -22,18 +22,18 @@ func Blunders() harness.Scenario {
 			draws.Configure(nodes, "auto.create.topics.enable", false)
 			draws.Configure(nodes, "share.coordinator.state.topic.num.partitions", 1)
 			topics := draws.ReplicatedTopics(d.Rand, 2, 3, 2)
-			topics[1] = workload.TopicSpec{
+			topics[1] = actor.TopicSpec{
 				Name: rejections.Topic, Partitions: rejections.Partitions, Durability: topics[0].Durability, RetentionMs: -1, RetentionBytes: -1, Replicas: 3, MinInsync: 2,
 			}
 			return harness.Plan{
 				Nodes: nodes, Topics: topics, Net: draws.LAN(d.Rand), Resettle: resettle,
 				Faults: d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:])...),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					producer := draws.IdempotentProducer(d.Rand, topics[:1])
 					producer.Every = 500 * time.Millisecond
-					return []workload.Actor{producer}
+					return []actor.Actor{producer}
 				},
-				Unrecorded: func([]*workload.Topic) (actors []workload.Actor) {
+				Unrecorded: func([]*actor.Topic) (actors []actor.Actor) {
 					const parts = 6
 					for i := range parts {
 						actors = append(actors, unrecorded.InvalidRequester{Part: i, Parts: parts, Every: 20 * time.Millisecond, Timeout: time.Second})

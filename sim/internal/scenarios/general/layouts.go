@@ -5,9 +5,10 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // Limits of the random clusters.
@@ -50,7 +51,7 @@ func ClusterLayouts() harness.Scenario {
 			return harness.Plan{
 				Nodes: nodes, Topics: draws.ReplicatedTopics(d.Rand, 1+d.Rand.IntN(2), int16(replicas), 1+d.Rand.IntN(replicas)),
 				Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: draws.ClusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					clients := append(draws.ClusterClients(d.Rand, topics), draws.MetadataReader(s.Voters))
 					for i := range racks {
 						clients = append(clients, draws.Neighbour(d.Rand, topics, draws.Rack(i)))
@@ -81,7 +82,7 @@ func ReplicasMove() harness.Scenario {
 // moveReplicas reassigns one partition after another to random replicas. It does not wait for a
 // reassignment to complete.
 func moveReplicas(s *harness.Stage) {
-	operator := workload.NewOperator(s.Env("move"), harness.OperatorWait)
+	operator := operations.NewOperator(s.Env("move"), harness.OperatorWait)
 	defer operator.Close()
 	for s.Next(s.Between(500*time.Millisecond, 3*time.Second)) {
 		topic := s.Topics[s.Rand.IntN(len(s.Topics))]

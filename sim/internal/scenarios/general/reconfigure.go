@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -25,12 +27,12 @@ func ReconfigureAndReassign() harness.Scenario {
 			return harness.Plan{
 				Nodes: nodes, Topics: draws.ReplicatedTopics(d.Rand, 2, 3, 2), Net: draws.LAN(d.Rand),
 				Faults: d.Swarm("kill", "power", "stop", "pause", "kill-at", "net-delay", "net-partition", "net-isolated", "disk-slow"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					consumer := workload.Actor(draws.Consumer(d.Rand, topics))
+				Clients: func(topics []*actor.Topic) []actor.Actor {
+					consumer := actor.Actor(draws.Consumer(d.Rand, topics))
 					if racks > 0 {
 						consumer = draws.Neighbour(d.Rand, topics, draws.Rack(d.Rand.IntN(racks)))
 					}
-					return []workload.Actor{
+					return []actor.Actor{
 						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), consumer,
 						workload.Admin{Topics: topics, Every: draws.Pace(d.Rand), Timeout: draws.ClientTimeout, Configs: true},
 					}
@@ -43,7 +45,7 @@ func ReconfigureAndReassign() harness.Scenario {
 
 // reconfigure makes a sequence of changes, each to a random topic.
 func reconfigure(s *harness.Stage) {
-	operator := workload.NewOperator(s.Env("operator"), harness.OperatorWait)
+	operator := operations.NewOperator(s.Env("operator"), harness.OperatorWait)
 	defer operator.Close()
 	for s.Next(s.Between(300*time.Millisecond, 2*time.Second)) {
 		topic := s.Topics[s.Rand.IntN(len(s.Topics))]
@@ -70,7 +72,7 @@ func reconfigure(s *harness.Stage) {
 }
 
 // updateFeatures requests a metadata version, or disables a feature that no client uses.
-func updateFeatures(s *harness.Stage, operator *workload.Operator) error {
+func updateFeatures(s *harness.Stage, operator *operations.Operator) error {
 	if s.Rand.IntN(2) == 0 {
 		return operator.UpdateFeatures(s.Rand.IntN(2) == 0)
 	}

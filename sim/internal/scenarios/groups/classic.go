@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -18,8 +19,8 @@ func Groups() harness.Scenario {
 			return harness.Plan{
 				Nodes: draws.GroupNode(d.Rand), Topics: draws.SyncedTopics(d.Rand, 1+d.Rand.IntN(2)), Net: draws.AnyNet(d.Rand), Settle: true,
 				Faults: d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:], draws.ClockFaults[:], []string{"disk-slow"})...).Without("resettle"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					actors := []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
+				Clients: func(topics []*actor.Topic) []actor.Actor {
+					actors := []actor.Actor{draws.IdempotentProducer(d.Rand, topics)}
 					for range 2 + d.Rand.IntN(2) {
 						actors = append(actors, draws.Member(d.Rand, "g", topics))
 					}
@@ -45,12 +46,12 @@ func MemberNeverSyncs() harness.Scenario {
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.Plan{
 				Nodes: draws.GroupNode(d.Rand), Topics: draws.SyncedTopics(d.Rand, 1), Net: draws.AnyNet(d.Rand), Settle: true, Faults: d.Swarm("net-delay", "net-fragments", "clock-jump"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					steady := draws.Member(d.Rand, "g", topics)
 					steady.Deaths, steady.Leaves = 0, 0
 					mute := draws.Member(d.Rand, "g", topics)
 					mute.Mute = true
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics), steady, steady, mute, mute}
+					return []actor.Actor{draws.IdempotentProducer(d.Rand, topics), steady, steady, mute, mute}
 				},
 			}
 		},

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -32,8 +33,8 @@ func GroupMigration() harness.Scenario {
 func rebalancing(d *harness.Draw, classic float64, members int) harness.Plan {
 	g := harness.NewGenerator(d, draws.ThreeNodes)
 	g.Topics = draws.ReplicatedTopics(d.Rand, 2, 3, 2)
-	g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
-		return []workload.Actor{draws.IdempotentProducer(draw, topics), workload.Admin{Topics: topics, Every: time.Second, Timeout: draws.ClientTimeout, AddPartitions: 6}}
+	g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
+		return []actor.Actor{draws.IdempotentProducer(draw, topics), workload.Admin{Topics: topics, Every: time.Second, Timeout: draws.ClientTimeout, AddPartitions: 6}}
 	})
 	Rebalance(g, classic, members)
 	return g.Plan
@@ -48,7 +49,7 @@ func Rebalance(g *harness.Generator, classic float64, members int) {
 	g.Set("group.consumer.assignment.interval.ms", draws.OneOf(g.Rand, 0, 1000))
 	ownership := &unrecorded.Ownership{}
 	g.AddCheck(ownership.Violations)
-	g.AddUnrecorded(func(draw *rand.Rand, topics []*workload.Topic) (actors []workload.Actor) {
+	g.AddUnrecorded(func(draw *rand.Rand, topics []*actor.Topic) (actors []actor.Actor) {
 		for i := range members {
 			r := unrecorded.Rebalancer{
 				Group: "rebalancing", Topics: topics, Classic: classic, Churn: draws.OneOf(draw, 0.02, 0.05), Mortal: i == 1,

@@ -7,12 +7,12 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
 	"github.com/moldau/moldau/sim/internal/truth"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -47,15 +47,15 @@ func GroupLifecycles() harness.Scenario {
 					set.Tuning.OffsetsRetention = rules.Retention
 					return set
 				},
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					producer := draws.IdempotentProducer(d.Rand, topics)
 					producer.Every, producer.ValueBytes = time.Second, 16
-					return []workload.Actor{producer}
+					return []actor.Actor{producer}
 				},
-				Unrecorded: func(topics []*workload.Topic) []workload.Actor { return lifecycleClients(d.Rand, rules, topics) },
+				Unrecorded: func(topics []*actor.Topic) []actor.Actor { return lifecycleClients(d.Rand, rules, topics) },
 				Script: func(s *harness.Stage) {
 					for s.Next(s.Between(2*time.Second, 8*time.Second)) {
-						if n := s.Leader(&workload.Topic{Spec: workload.TopicSpec{Name: kafka.OffsetsTopicName}}, 0); n != nil {
+						if n := s.Leader(&actor.Topic{Spec: actor.TopicSpec{Name: kafka.OffsetsTopicName}}, 0); n != nil {
 							s.DisruptSoon(n)
 						}
 					}
@@ -89,7 +89,7 @@ func lifecycleProperties(draw *rand.Rand, session time.Duration) (list []config.
 
 // lifecycleClients draws the clients of group-lifecycles. There are about as many groups as members, so
 // groups are often empty. Each run uses a subset of the protocols.
-func lifecycleClients(draw *rand.Rand, rules *truth.GroupRules, topics []*workload.Topic) []workload.Actor {
+func lifecycleClients(draw *rand.Rand, rules *truth.GroupRules, topics []*actor.Topic) []actor.Actor {
 	venue := unrecorded.SharedGroups{
 		Groups: []string{"a", "b", "c", "d", "e", "f"}[:2+draw.IntN(5)], Topics: topics, Transient: rules.Transient,
 		Session: rules.Session, Retention: rules.Retention, Timeout: draws.ClientTimeout,
@@ -100,9 +100,9 @@ func lifecycleClients(draw *rand.Rand, rules *truth.GroupRules, topics []*worklo
 			protocols = append(protocols, p)
 		}
 	}
-	actors := []workload.Actor{unrecorded.Committer{Venue: venue}, unrecorded.GroupAdmin{Venue: venue, Every: draws.OneOf(draw, 50*time.Millisecond, 200*time.Millisecond)}}
+	actors := []actor.Actor{unrecorded.Committer{SharedGroups: venue}, unrecorded.GroupAdmin{SharedGroups: venue, Every: draws.OneOf(draw, 50*time.Millisecond, 200*time.Millisecond)}}
 	for i := range 7 {
-		actors = append(actors, unrecorded.ChurningMember{Venue: venue, Protocols: protocols, Static: i%2 == 1})
+		actors = append(actors, unrecorded.ChurningMember{SharedGroups: venue, Protocols: protocols, Static: i%2 == 1})
 	}
 	return actors
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -19,9 +20,9 @@ func NonMemberCommits() harness.Scenario {
 			p := harness.Plan{
 				Nodes: draws.GroupNode(d.Rand), Topics: draws.SyncedTopics(d.Rand, 1+d.Rand.IntN(2)), Net: draws.AnyNet(d.Rand), Settle: true,
 				Faults: d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:], draws.ClockFaults[:], []string{"disk-slow"})...).Without("resettle"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					outsider := workload.Outsider{Topics: topics, Groups: []string{"o", "other", "g"}, Every: draws.Pace(d.Rand), Timeout: draws.ClientTimeout}
-					actors := []workload.Actor{draws.IdempotentProducer(d.Rand, topics), draws.Member(d.Rand, "g", topics), outsider, outsider}
+					actors := []actor.Actor{draws.IdempotentProducer(d.Rand, topics), draws.Member(d.Rand, "g", topics), outsider, outsider}
 					for outsider.Node = 1; outsider.Node <= readers; outsider.Node++ {
 						actors = append(actors, outsider)
 					}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -44,17 +44,17 @@ func GroupProtocols() harness.Scenario {
 			return harness.Plan{
 				Nodes: nodes, Topics: topics, Net: draws.LAN(d.Rand), Faults: faults, GroupSizeMax: sizeMax,
 				Resettle: func(draw *rand.Rand) world.Settings { return adjust(resettle(draw)) },
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					producer := draws.IdempotentProducer(d.Rand, topics)
 					producer.Every, producer.ValueBytes = time.Second, 16
-					return []workload.Actor{producer}
+					return []actor.Actor{producer}
 				},
-				Unrecorded: func(topics []*workload.Topic) []workload.Actor {
+				Unrecorded: func(topics []*actor.Topic) []actor.Actor {
 					return protocolClients(d.Rand, unrecorded.SharedGroups{Topics: topics, Session: session, Timeout: 2 * time.Second})
 				},
 				Script: func(s *harness.Stage) {
 					for s.Next(s.Between(2*time.Second, 6*time.Second)) {
-						switch n := s.Leader(&workload.Topic{Spec: workload.TopicSpec{Name: kafka.OffsetsTopicName}}, s.Rand.Int32N(partitions)); {
+						switch n := s.Leader(&actor.Topic{Spec: actor.TopicSpec{Name: kafka.OffsetsTopicName}}, s.Rand.Int32N(partitions)); {
 						case n == nil:
 						case s.Rand.IntN(3) == 0:
 							s.DisruptSoon(n)
@@ -105,17 +105,17 @@ func protocolProperties(draw *rand.Rand, session time.Duration, sizeMax int) (li
 }
 
 // protocolClients gives each protocol a crowded group. The other groups are often empty, or change their type.
-func protocolClients(draw *rand.Rand, venue unrecorded.SharedGroups) []workload.Actor {
+func protocolClients(draw *rand.Rand, venue unrecorded.SharedGroups) []actor.Actor {
 	const mixed = unrecorded.Migrating
 	all := []string{"classic", mixed, "consumer", "share", "share-idle", "streams", "spare", "spare"}
 	names, salt := []string{"x0", "x1", "x2"}, draw.Uint64()>>1
 	venue.Groups = all
-	actors := []workload.Actor{unrecorded.RandomAdmin{Venue: venue, Names: names, Every: 20 * time.Millisecond}}
+	actors := []actor.Actor{unrecorded.RandomAdmin{SharedGroups: venue, Names: names, Every: 20 * time.Millisecond}}
 	add := func(n int, p unrecorded.Protocol, groups ...string) {
 		venue.Groups = groups
 		others := slices.DeleteFunc(slices.Clone(all), func(group string) bool { return p == unrecorded.ProtocolShare && group[:2] != "sh" && group != "spare" })
-		actors = append(actors, slices.Repeat([]workload.Actor{
-			unrecorded.RandomMember{Venue: venue, Protocol: p, Others: others, Names: names, Salt: salt, Every: 60 * time.Millisecond},
+		actors = append(actors, slices.Repeat([]actor.Actor{
+			unrecorded.RandomMember{SharedGroups: venue, Protocol: p, Others: others, Names: names, Salt: salt, Every: 60 * time.Millisecond},
 		}, n)...)
 	}
 	add(3, unrecorded.ProtocolClassic, "classic")

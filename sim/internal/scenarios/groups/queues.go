@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 )
 
 // Queues uses all features of share groups. Most runs have no faults, so that clients can predict each
@@ -33,14 +33,14 @@ func Queues() harness.Scenario {
 			}
 			plan := harness.Plan{
 				Nodes: nodes, Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Resettle: resettle, FullSize: strict,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					producer := draws.IdempotentProducer(d.Rand, topics)
 					producer.Every, producer.ValueBytes = time.Second, 16
-					return []workload.Actor{producer}
+					return []actor.Actor{producer}
 				},
-				Unrecorded: func(topics []*workload.Topic) []workload.Actor {
+				Unrecorded: func(topics []*actor.Topic) []actor.Actor {
 					fumbler := unrecorded.RandomTxnClient{ID: "fumbled", Topics: topics, Timeout: draws.ClientTimeout}
-					return []workload.Actor{queuer, queuer, queuer, queuer, fumbler, fumbler, unrecorded.StateWriter{Topics: topics, Timeout: draws.ClientTimeout}}
+					return []actor.Actor{queuer, queuer, queuer, queuer, fumbler, fumbler, unrecorded.StateWriter{Topics: topics, Timeout: draws.ClientTimeout}}
 				},
 			}
 			plan.Topics[0].Transactional = true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -25,10 +26,10 @@ func Shares() harness.Scenario {
 			g.Set("leader.imbalance.check.interval.seconds", 1)
 			g.Set("request.timeout.ms", 4000)
 			g.FewFaults()
-			g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+			g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 				producer := draws.IdempotentProducer(draw, topics)
 				producer.Every = time.Duration(draws.OneOf(draw, 100, 200, 400)) * time.Millisecond
-				return []workload.Actor{producer}
+				return []actor.Actor{producer}
 			})
 			Share(g, 3+g.Rand.IntN(3))
 			g.Script = disruptShares
@@ -50,7 +51,7 @@ func Share(g *harness.Generator, members int) {
 		{"share.auto.offset.reset", "earliest"}, {"moldau.share.redelivery.backoff.ms", draws.OneOf(g.Rand, "0", "0", "200")},
 		{"moldau.share.redelivery.backoff.max.ms", "1000"},
 	}
-	g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) (actors []workload.Actor) {
+	g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) (actors []actor.Actor) {
 		for range members {
 			actors = append(actors, workload.Sharer{
 				Group: "q", Topics: topics, Configs: configs, Limit: limit, MaxRecords: draws.OneOf[int32](draw, 10, 30, 100), Exact: draw.IntN(2) == 0,
@@ -65,7 +66,7 @@ func Share(g *harness.Generator, members int) {
 // offline. Sometimes only the other nodes cannot reach it, so that it serves clients after it has
 // been replaced.
 func disruptShares(s *harness.Stage) {
-	named := func(name string) *workload.Topic { return &workload.Topic{Spec: workload.TopicSpec{Name: name}} }
+	named := func(name string) *actor.Topic { return &actor.Topic{Spec: actor.TopicSpec{Name: name}} }
 	for s.Next(s.Between(time.Second, 5*time.Second)) {
 		n := s.Leader(draws.OneOf(s.Rand, s.Topics[0], s.Topics[0], named("__share_group_state"), named(kafka.OffsetsTopicName)), 0)
 		switch {

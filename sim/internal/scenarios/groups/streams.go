@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -34,7 +35,7 @@ func RunTasks(g *harness.Generator, members int) {
 	g.Set("group.streams.num.warmup.replicas", g.Rand.IntN(3))
 	g.Set("group.streams.initial.rebalance.delay.ms", draws.OneOf(g.Rand, 0, 1000))
 	g.Set("group.streams.assignment.interval.ms", draws.OneOf(g.Rand, 0, 500))
-	g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) (actors []workload.Actor) {
+	g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) (actors []actor.Actor) {
 		for i := range members {
 			thread := workload.StreamThread{
 				Group: "app", Process: fmt.Sprint("p", draw.IntN(4)), Input: topics[0],

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
@@ -30,7 +32,7 @@ func AddStore(g *harness.Generator) {
 }
 
 // tiering makes topics tiered. Most keep only a few records on disk.
-func tiering(draw *rand.Rand, topics []workload.TopicSpec) []workload.TopicSpec {
+func tiering(draw *rand.Rand, topics []actor.TopicSpec) []actor.TopicSpec {
 	for i := range topics {
 		t := &topics[i]
 		t.Partitions = min(t.Partitions, 2)
@@ -49,7 +51,7 @@ func TierAfterCompaction(g *harness.Generator, topic int) {
 	configs, pause := g.Topics[topic].Configs, g.Duration/2
 	configs[TierSwitch], configs["local.retention.bytes"] = "false", "0"
 	g.AddScript("tier", func(s *harness.Stage) {
-		operator := workload.NewOperator(s.Env("tier"), draws.ClientTimeout)
+		operator := operations.NewOperator(s.Env("tier"), draws.ClientTimeout)
 		defer operator.Close()
 		for done := false; s.Next(pause); pause = time.Second {
 			done = done || operator.Apply(s.TopicChange(topic, "cleanup.policy", "delete", TierSwitch, "true")) == nil
@@ -58,7 +60,7 @@ func TierAfterCompaction(g *harness.Generator, topic int) {
 }
 
 // Rereader draws a consumer that often returns to old records and looks up offsets.
-func Rereader(draw *rand.Rand, topics []*workload.Topic) workload.Consumer {
+func Rereader(draw *rand.Rand, topics []*actor.Topic) workload.Consumer {
 	c := draws.Consumer(draw, topics)
 	c.Seeks, c.Lookups = 150, 400
 	return c
@@ -84,7 +86,7 @@ func Tiered() harness.Scenario {
 				TierAfterCompaction(g, 3)
 			}
 			AddStore(g)
-			g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+			g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 				return append(draws.WritersAndReader(draw, topics), Rereader(draw, topics),
 					workload.Admin{Topics: topics[2:3], Every: 400 * time.Millisecond, Timeout: draws.ClientTimeout, DeleteRecords: true},
 					workload.Admin{Every: draws.PaceLeast / 2, Timeout: draws.ClientTimeout, Churn: churn, Steps: 60})
@@ -109,7 +111,7 @@ func TieredTransactions() harness.Scenario {
 			draws.Compacted(g.Rand, topics[2:])
 			TierAfterCompaction(g, 2)
 			AddStore(g)
-			g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+			g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 				again := Rereader(draw, topics[1:])
 				again.Committed = true
 				return append(producers.TransactionClients(draw, topics, nil), again)
@@ -125,8 +127,8 @@ func TieredUnclean() harness.Scenario {
 		Plan: func(d *harness.Draw) harness.Plan {
 			g := harness.Generator{Draw: d, Plan: replication.UncleanAllowed().Plan(d)}
 			g.Topics = tiering(d.Rand, g.Topics)
-			g.Clients = func(topics []*workload.Topic) []workload.Actor {
-				return []workload.Actor{draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), Rereader(d.Rand, topics)}
+			g.Clients = func(topics []*actor.Topic) []actor.Actor {
+				return []actor.Actor{draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), Rereader(d.Rand, topics)}
 			}
 			AddStore(&g)
 			return g.Plan

@@ -15,6 +15,8 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/protocol/zones"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -52,14 +54,14 @@ func AddRacks(g *harness.Generator, racks int) {
 }
 
 // bulky draws a producer whose batches are large enough for the store.
-func bulky(draw *rand.Rand, topics []*workload.Topic) workload.Producer {
+func bulky(draw *rand.Rand, topics []*actor.Topic) workload.Producer {
 	p := draws.IdempotentProducer(draw, topics)
 	p.ValueBytes = 1024
 	return p
 }
 
 // ChangeZones changes one of a topic's properties. The change may be rejected, or have an unknown outcome.
-func ChangeZones(s *harness.Stage, operator *workload.Operator, topic, racks int) {
+func ChangeZones(s *harness.Stage, operator *operations.Operator, topic, racks int) {
 	change := s.TopicChange(topic, zones.PathProperty, draws.OneOf(s.Rand, zones.PathStore, zones.PathStore, zones.PathNetwork))
 	if s.Rand.IntN(2) == 0 {
 		change = s.TopicChange(topic, zones.LeaderRacksProperty, draws.OneOf(s.Rand, "", draws.Rack(s.Rand.IntN(racks)), draws.Rack(0)+","+draws.Rack(1)))
@@ -148,8 +150,8 @@ func StorePath() harness.Scenario {
 			store := addBundleStore(g, racks)
 			g.FewFaults("net-resets", "kill")
 			g.Set("leader.imbalance.check.interval.seconds", draws.OneOf(g.Rand, 1, 300))
-			g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
-				return []workload.Actor{bulky(draw, topics), draws.PlainProducer(draw, topics), draws.Consumer(draw, topics), draws.SessionConsumer(draw, topics)}
+			g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
+				return []actor.Actor{bulky(draw, topics), draws.PlainProducer(draw, topics), draws.Consumer(draw, topics), draws.SessionConsumer(draw, topics)}
 			})
 			g.AddScript("store", func(s *harness.Stage) {
 				defer store.SetFaults(world.StoreFaults{})
@@ -160,7 +162,7 @@ func StorePath() harness.Scenario {
 				}
 			})
 			g.AddScript("switches", func(s *harness.Stage) {
-				operator := workload.NewOperator(s.Env("switches"), draws.ClientTimeout)
+				operator := operations.NewOperator(s.Env("switches"), draws.ClientTimeout)
 				defer operator.Close()
 				for s.Next(s.Between(500*time.Millisecond, 3*time.Second)) {
 					ChangeZones(s, operator, s.Rand.IntN(len(s.Topics)), racks)
@@ -186,11 +188,11 @@ func StoreOutage() harness.Scenario {
 				})
 			})
 			g.Set("leader.imbalance.check.interval.seconds", 1)
-			g.Clients = func(topics []*workload.Topic) []workload.Actor {
+			g.Clients = func(topics []*actor.Topic) []actor.Actor {
 				steady := draws.Prober(topics...) // it sends nothing after a batch that waits
 				steady.ValueBytes = 8192
 				steady.Timeout = 2 * outageWaitMax
-				clients := []workload.Actor{steady, draws.Consumer(d.Rand, topics)}
+				clients := []actor.Actor{steady, draws.Consumer(d.Rand, topics)}
 				switch store.company {
 				case tinyBatches:
 					tiny := draws.Prober(topics...)
@@ -231,7 +233,7 @@ func (b *bundleStore) state() (written []string, inUse bool, corrupt string) {
 // outages alternates between faults of the store and its recovery, and checks the guarantees of both.
 func (b *bundleStore) outages(s *harness.Stage) {
 	defer b.SetFaults(world.StoreFaults{})
-	operator := workload.NewOperator(s.Env("operator"), draws.ClientTimeout)
+	operator := operations.NewOperator(s.Env("operator"), draws.ClientTimeout)
 	defer operator.Close()
 	normal := world.StoreFaults{Delay: 100 * time.Millisecond}
 	b.SetFaults(normal)
@@ -289,7 +291,7 @@ func onlyPartition(s *harness.Stage) *metaimage.Partition {
 }
 
 // pinLeader makes the topic prefer a rack, and expects its leader there.
-func pinLeader(s *harness.Stage, operator *workload.Operator) {
+func pinLeader(s *harness.Stage, operator *operations.Operator) {
 	rack := draws.Rack(s.Rand.IntN(len(s.World.Nodes())))
 	s.Retry(func() error { return operator.Apply(s.TopicChange(0, zones.LeaderRacksProperty, rack)) })
 	if !s.World.Sleep(harness.ApartFirst, s.Stop) {
@@ -320,7 +322,7 @@ func expectSaving(s *harness.Stage) {
 }
 
 // visitNetwork switches the topic to the network for a while, and expects no bundles then.
-func (b *bundleStore) visitNetwork(s *harness.Stage, operator *workload.Operator) {
+func (b *bundleStore) visitNetwork(s *harness.Stage, operator *operations.Operator) {
 	setPath := func(value string) {
 		s.Retry(func() error { return operator.Apply(s.TopicChange(0, zones.PathProperty, value)) })
 	}

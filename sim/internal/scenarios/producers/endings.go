@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -26,7 +28,7 @@ func DisruptEndings(s *harness.Stage, endings <-chan workload.Ending) {
 		case draw < 2 && len(ending.Leaders) > 0:
 			n = s.World.Node(draws.OneOf(s.Rand, ending.Leaders...))
 		case draw == 2:
-			n = s.Leader(&workload.Topic{Spec: workload.TopicSpec{Name: kafka.OffsetsTopicName}}, 0)
+			n = s.Leader(&actor.Topic{Spec: actor.TopicSpec{Name: kafka.OffsetsTopicName}}, 0)
 		}
 		if n == nil {
 			continue
@@ -43,8 +45,8 @@ func DisruptEndings(s *harness.Stage, endings <-chan workload.Ending) {
 
 // moveSlowly reassigns the partitions of a topic. Half of the new replicas stall for seconds, so
 // leaders and coordinators change during the move.
-func moveSlowly(s *harness.Stage, topic *workload.Topic) {
-	operator := workload.NewOperator(s.Env("move"), harness.OperatorWait)
+func moveSlowly(s *harness.Stage, topic *actor.Topic) {
+	operator := operations.NewOperator(s.Env("move"), harness.OperatorWait)
 	defer operator.Close()
 	for s.Next(s.Between(3*time.Second, 12*time.Second)) {
 		partition, replicas := s.Rand.Int32N(topic.Partitions()), s.AnyReplicas(int(topic.Spec.Replicas))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -49,12 +50,12 @@ func IDExpiry() harness.Scenario {
 			g.FewFaults("net-resets")
 			g.Net = draws.LAN(d.Rand)
 			endings := make(chan workload.Ending)
-			g.Clients = func(topics []*workload.Topic) []workload.Actor { return expiryClients(d.Rand, topics, endings) }
-			g.Unrecorded = func([]*workload.Topic) []workload.Actor {
+			g.Clients = func(topics []*actor.Topic) []actor.Actor { return expiryClients(d.Rand, topics, endings) }
+			g.Unrecorded = func([]*actor.Topic) []actor.Actor {
 				if d.Rand.IntN(3) == 0 {
 					return nil
 				}
-				return []workload.Actor{unrecorded.LongIDs{Timeout: draws.ClientTimeout}}
+				return []actor.Actor{unrecorded.LongIDs{Timeout: draws.ClientTimeout}}
 			}
 			g.Script = func(s *harness.Stage) { DisruptEndings(s, endings) }
 			return WithIdleLoads(d, g.Plan)
@@ -90,10 +91,10 @@ func expiryProperties(draw *rand.Rand, expiration time.Duration) []config.Proper
 
 // expiryClients draws a consumer, short-lived producers, and producers that sleep for about as long as
 // their IDs last. A transaction may stay open for longer than an ID lasts.
-func expiryClients(draw *rand.Rand, topics []*workload.Topic, endings chan<- workload.Ending) []workload.Actor {
+func expiryClients(draw *rand.Rand, topics []*actor.Topic, endings chan<- workload.Ending) []actor.Actor {
 	verifier := draws.Consumer(draw, topics)
 	verifier.Committed = true
-	clients := []workload.Actor{verifier}
+	clients := []actor.Actor{verifier}
 	for i := range 6 {
 		job := workload.Jobs{
 			Outputs: topics, Every: draws.Pace(draw), Timeout: draws.ClientTimeout,

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -19,7 +20,7 @@ func IdempotentRetries() harness.Scenario {
 			return harness.Plan{
 				Nodes: draws.OneNode(d.Rand), Topics: draws.SyncedTopics(d.Rand, 1+d.Rand.IntN(2)), Net: draws.AnyNet(d.Rand), Resettle: draws.Settings,
 				Faults: d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:])...).With(draws.Faults("net-lost-replies")...),
-				Clients: func(topics []*workload.Topic) (actors []workload.Actor) {
+				Clients: func(topics []*actor.Topic) (actors []actor.Actor) {
 					for range 3 {
 						p := draws.IdempotentProducer(d.Rand, topics)
 						p.KeepsID = true

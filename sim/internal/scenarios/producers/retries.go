@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -30,8 +31,8 @@ func RetryAfterDeletion() harness.Scenario {
 			return harness.Plan{
 				FullSize: true,
 				Nodes:    lateNodes(draws.OneNode(d.Rand)), Topics: topics, Net: draws.AnyNet(d.Rand), Faults: d.Swarm("net-delay", "net-fragments", "net-lost-replies"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{
+				Clients: func(topics []*actor.Topic) []actor.Actor {
+					return []actor.Actor{
 						latecomer(d.Rand, topics[0], restart.of(func(s *harness.Stage) { s.Restart(s.World.Nodes()[0]) })),
 						workload.Latecomer{Topic: topics[1], Every: draws.Pace(d.Rand), Timeout: draws.ClientTimeout},
 						draws.Consumer(d.Rand, topics[1:]),
@@ -56,8 +57,8 @@ func RetryOnNewLeader() harness.Scenario {
 			return harness.Plan{
 				FullSize: true,
 				Nodes:    lateNodes(draws.ThreeNodes.NodeConfigs(d.Rand)), Topics: topics, Net: draws.LAN(d.Rand), Faults: d.Swarm("net-fragments", "net-lost-replies", "disk-slow"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{latecomer(d.Rand, topics[0], move.of(func(s *harness.Stage) { replaceLeader(s, s.Topics[0]) })), draws.Consumer(d.Rand, topics)}
+				Clients: func(topics []*actor.Topic) []actor.Actor {
+					return []actor.Actor{latecomer(d.Rand, topics[0], move.of(func(s *harness.Stage) { replaceLeader(s, s.Topics[0]) })), draws.Consumer(d.Rand, topics)}
 				},
 				Script: move.serve,
 			}
@@ -78,10 +79,10 @@ func RetryOnRestartedLog() harness.Scenario {
 			return harness.Plan{
 				FullSize: true,
 				Nodes:    lateNodes(draws.TwoNodes.NodeConfigs(d.Rand)), Topics: topics, Net: draws.LAN(d.Rand), Faults: d.Swarm("net-fragments", "net-lost-replies", "disk-slow"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					late := latecomer(d.Rand, topics[0], errands.of(behind.leads))
 					late.Before = errands.of(behind.leaves)
-					return []workload.Actor{late, draws.Consumer(d.Rand, topics)}
+					return []actor.Actor{late, draws.Consumer(d.Rand, topics)}
 				},
 				Script: func(s *harness.Stage) {
 					errands.serve(s)
@@ -148,7 +149,7 @@ func lateNodes(nodes []world.NodeConfig) []world.NodeConfig {
 }
 
 // latecomer draws a producer that retries a batch after between has run.
-func latecomer(draw *rand.Rand, topic *workload.Topic, between func()) workload.Latecomer {
+func latecomer(draw *rand.Rand, topic *actor.Topic, between func()) workload.Latecomer {
 	return workload.Latecomer{
 		Topic: topic, Every: draws.Pace(draw), Timeout: draws.ClientTimeout, Between: between, Push: draws.OneOf(draw, 0, 2*lateSegmentBytes),
 	}
@@ -192,7 +193,7 @@ func (e scriptQueue) serve(s *harness.Stage) {
 
 // replaceLeader restarts the leader of a topic's only partition, and waits until another
 // node leads and all replicas are in sync.
-func replaceLeader(s *harness.Stage, topic *workload.Topic) {
+func replaceLeader(s *harness.Stage, topic *actor.Topic) {
 	former := s.Leader(topic, 0)
 	s.World.Trace("inject", "replacing the leader "+former.Host)
 	s.Restart(former)
@@ -201,7 +202,7 @@ func replaceLeader(s *harness.Stage, topic *workload.Topic) {
 
 // whole returns nil if the node's metadata shows all replicas of the topic's only partition in
 // sync, and a leader that wanted accepts.
-func whole(node *world.Node, topic *workload.Topic, wanted func(leader int32) bool) error {
+func whole(node *world.Node, topic *actor.Topic, wanted func(leader int32) bool) error {
 	img := node.Image()
 	if img == nil {
 		return fmt.Errorf("%s is not ready", node.Host)

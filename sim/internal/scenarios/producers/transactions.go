@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -42,10 +43,10 @@ func Transactions() harness.Scenario {
 // Transact adds transactions from the first topic to the others, and faults while they end.
 func Transact(g *harness.Generator) {
 	endings := make(chan workload.Ending)
-	g.AddClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+	g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 		return TransactionClients(draw, topics, endings)
 	})
-	g.AddUnrecorded(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+	g.AddUnrecorded(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 		return probingClients(draw, topics[1:])
 	})
 	g.AddScript("endings", func(s *harness.Stage) { DisruptEndings(s, endings) })
@@ -54,7 +55,7 @@ func Transact(g *harness.Generator) {
 // TransactionTopics draws the input and output topics. In half of the runs, the last output has one
 // replica and is leaderless while its node is offline. In half of the runs, the outputs are
 // compacted.
-func TransactionTopics(draw *rand.Rand, nodes []world.NodeConfig) []workload.TopicSpec {
+func TransactionTopics(draw *rand.Rand, nodes []world.NodeConfig) []actor.TopicSpec {
 	topics := draws.ReplicatedTopics(draw, 2+draw.IntN(2), 3, 2)
 	for i := range topics {
 		topics[i].Transactional, topics[i].Durability, topics[i].AppendTime = i > 0, history.DurabilitySync, false
@@ -74,12 +75,12 @@ func TransactionTopics(draw *rand.Rand, nodes []world.NodeConfig) []workload.Top
 }
 
 // TransactionClients draws an input producer, an output consumer, group members and jobs.
-func TransactionClients(draw *rand.Rand, topics []*workload.Topic, endings chan<- workload.Ending) []workload.Actor {
+func TransactionClients(draw *rand.Rand, topics []*actor.Topic, endings chan<- workload.Ending) []actor.Actor {
 	feed := draws.IdempotentProducer(draw, topics[:1])
 	feed.Expires = 0
 	verifier := draws.Consumer(draw, topics[1:])
 	verifier.Committed = true
-	clients := []workload.Actor{feed, verifier}
+	clients := []actor.Actor{feed, verifier}
 	// Members that share transactional IDs fence each other constantly. With separate IDs, only the
 	// group prevents a zombie from committing.
 	ownIDs := draw.IntN(2) == 0
@@ -105,7 +106,7 @@ func TransactionClients(draw *rand.Rand, topics []*workload.Topic, endings chan<
 
 // probingClients draws the clients that send requests which a correct producer rarely sends. Like
 // an audit, a Prober could fail a run before a checker sees a planted bug, so it runs only with the audits.
-func probingClients(draw *rand.Rand, outputs []*workload.Topic) (clients []workload.Actor) {
+func probingClients(draw *rand.Rand, outputs []*actor.Topic) (clients []actor.Actor) {
 	if draw.IntN(3) > 0 && invariant.Enabled {
 		clients = append(clients, unrecorded.Prober{Every: draws.OneOf(draw, 30*time.Millisecond, 150*time.Millisecond), Timeout: draws.ClientTimeout})
 	}

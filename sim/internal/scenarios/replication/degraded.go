@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -64,7 +65,7 @@ func DegradedMinority() harness.Scenario {
 }
 
 // steadyClients draws clients that behave well, so that only the cluster can stall them.
-func steadyClients(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+func steadyClients(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 	writer := draws.Prober(topics[0])
 	writer.Timeout = impatientTimeout
 	consumer := draws.Consumer(draw, topics)
@@ -75,7 +76,7 @@ func steadyClients(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
 	groupMember := workload.Member{
 		Group: "g", Topics: topics[:1], Session: 6 * time.Second, Rebalance: 6 * time.Second, Every: draws.PaceLeast, Timeout: draws.ClientTimeout,
 	}
-	return []workload.Actor{
+	return []actor.Actor{
 		writer, draws.IdempotentProducer(draw, topics[:1]), consumer, groupMember,
 		workload.Jobs{
 			// With one ID, each commit shows that the markers of the previous transaction were written.

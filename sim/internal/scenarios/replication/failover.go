@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock/simclock"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/fault"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -131,11 +132,11 @@ func TopicDeletion() harness.Scenario {
 			return harness.Plan{
 				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Resettle: draws.ClusterSettings,
 				Faults: d.Swarm("kill", "power", "stop", "pause", "kill-at", "net-partition", "net-isolated", "net-lost-replies", "net-delay", "disk-slow"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					admin := workload.Admin{Every: draws.PaceLeast, Timeout: draws.ClientTimeout, Churn: other}
 					again := admin
 					again.Churn, again.SameName = same, true
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), admin, draws.SecondAdmin(admin), again}
+					return []actor.Actor{draws.IdempotentProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), admin, draws.SecondAdmin(admin), again}
 				},
 			}
 		},

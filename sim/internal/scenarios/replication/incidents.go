@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -35,7 +36,7 @@ type incident struct {
 	own        []config.Property // properties of each node
 	racks      int               // number of racks; consumers fetch from their own rack
 	// more returns clients in addition to the standard ones.
-	more func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor
+	more func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor
 }
 
 // scenario returns a scenario that plays a scene repeatedly.
@@ -58,13 +59,13 @@ func (p incident) scenario(name, about string, scene func(s *harness.Stage, lead
 			return harness.Plan{
 				FullSize: true, Diverges: true,
 				Nodes: p.nodeConfigs(d), Topics: topics, Net: draws.LAN(d.Rand), Faults: faults, CopiesLostMax: p.copiesLost,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					steady := workload.Producer{
 						Topics: topics, Acks: -1, RecordsMax: 3, ValueBytes: 64, PartsMax: 1, InFlight: inFlightMax, Every: 30 * time.Millisecond, Timeout: draws.ClientTimeout,
 					}
 					asks := draws.Consumer(d.Rand, topics)
 					asks.Every, asks.Lookups = draws.PaceLeast, 600
-					clients := []workload.Actor{steady, draws.IdempotentProducer(d.Rand, topics), asks, draws.Prober(topics[0])}
+					clients := []actor.Actor{steady, draws.IdempotentProducer(d.Rand, topics), asks, draws.Prober(topics[0])}
 					if p.more != nil {
 						clients = append(clients, p.more(d.Rand, topics)...)
 					}

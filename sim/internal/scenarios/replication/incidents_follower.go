@@ -7,16 +7,16 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/net/simnet"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
 // ReadsFormerLeader reproduces KAFKA-14704.
 func ReadsFormerLeader() harness.Scenario {
 	p := incident{brokers: 3, minInsync: 2, racks: 3}
-	p.more = func(draw *rand.Rand, topics []*workload.Topic) (clients []workload.Actor) {
+	p.more = func(draw *rand.Rand, topics []*actor.Topic) (clients []actor.Actor) {
 		for i := range p.racks {
 			near := draws.Neighbour(draw, topics, draws.Rack(i))
 			near.Every = 30 * time.Millisecond

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
@@ -89,7 +91,7 @@ func LateDivergence() harness.Scenario {
 		"a response that asks a follower to truncate arrives after that follower has become the leader: it keeps its log (KAFKA-13207)",
 		func(s *harness.Stage, leader *world.Node, others []*world.Node) {
 			short := others[0]
-			operator := workload.NewOperator(s.Env("elections"), harness.OperatorWait)
+			operator := operations.NewOperator(s.Env("elections"), harness.OperatorWait)
 			defer operator.Close()
 			elect := func(partition int32, first, second *world.Node) {
 				err := operator.Reassign(s.Topics[0], partition, []int32{first.ID, second.ID})
@@ -122,7 +124,7 @@ func UncleanTransactions() harness.Scenario {
 		{Name: "transaction.state.log.min.isr", Value: "1"},
 		{Name: "request.timeout.ms", Value: "6000"},
 	}}
-	p.more = func(draw *rand.Rand, topics []*workload.Topic) (clients []workload.Actor) {
+	p.more = func(draw *rand.Rand, topics []*actor.Topic) (clients []actor.Actor) {
 		for range 3 {
 			clients = append(clients, workload.Jobs{
 				Outputs: topics, Every: 50 * time.Millisecond, Timeout: time.Second, Single: true,
@@ -157,10 +159,10 @@ const abortAttemptsMax = 50
 
 // abortHanging acts as an operator after an unclean election. It continues after the script has stopped,
 // because the final reads need the last stable offset to advance.
-func abortHanging(s *harness.Stage, topic *workload.Topic) {
+func abortHanging(s *harness.Stage, topic *actor.Topic) {
 	env := s.Env("aborts")
 	env.Stop = nil
-	operator := workload.NewOperator(env, harness.OperatorWait)
+	operator := operations.NewOperator(env, harness.OperatorWait)
 	defer operator.Close()
 	for range abortAttemptsMax {
 		s.World.Sleep(harness.WithinSession, nil)

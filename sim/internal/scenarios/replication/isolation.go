@@ -3,9 +3,9 @@ package replication
 import (
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/simnet"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -20,7 +20,7 @@ func BareMajority() harness.Scenario {
 			topics[0].Partitions = 1
 			return harness.Plan{
 				Nodes: draws.Shape{Nodes: 5, Voters: 5, Groups: 5}.NodeConfigs(d.Rand), Topics: topics, Net: draws.LAN(d.Rand),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					return append(draws.ClusterClients(d.Rand, topics), draws.Prober(topics[0]))
 				},
 				Script: func(s *harness.Stage) {

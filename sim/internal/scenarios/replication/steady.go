@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/disk/simfs"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -61,7 +62,7 @@ func SyncStalls() harness.Scenario {
 				}
 			})
 			clients := p.Clients
-			p.Clients = func(topics []*workload.Topic) []workload.Actor {
+			p.Clients = func(topics []*actor.Topic) []actor.Actor {
 				spec := topics[0].Spec
 				spec.Name = "churn"
 				return append(clients(topics), workload.Admin{Every: draws.PaceLeast, Timeout: draws.ClientTimeout, Churn: spec})

@@ -8,10 +8,10 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/sites"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -25,10 +25,10 @@ func Mirrored() harness.Scenario {
 			first, second := SiteNodes(d.Rand, 10, draws.OneOf(d.Rand, 1, 3)), SiteNodes(d.Rand, 20, draws.OneOf(d.Rand, 1, 3))
 			return harness.Plan{
 				Nodes: draws.Shape{Nodes: 1, Voters: 1}.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 1, 1), Net: draws.LAN(d.Rand),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					producer := draws.IdempotentProducer(d.Rand, topics)
 					producer.Every = time.Second
-					return []workload.Actor{producer}
+					return []actor.Actor{producer}
 				},
 				Script: func(s *harness.Stage) {
 					env, violations := s.Env("u1"), int64(0)

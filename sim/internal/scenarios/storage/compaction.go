@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/simnet"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -16,7 +17,7 @@ import (
 )
 
 // forgetting makes compacted topics with one replica delete tombstones, and sometimes old records.
-func forgetting(draw *rand.Rand, topics []workload.TopicSpec) []workload.TopicSpec {
+func forgetting(draw *rand.Rand, topics []actor.TopicSpec) []actor.TopicSpec {
 	for i := range topics {
 		topics[i].TombstonesMs = draws.OneOf[int64](draw, 0, 1000, 8000, draws.TombstonesLast)
 		if draw.IntN(3) == 0 {
@@ -48,7 +49,7 @@ func Compaction() harness.Scenario {
 			return harness.Plan{
 				Nodes: nodes, Topics: forgetting(d.Rand, draws.Compacted(d.Rand, draws.SyncedTopics(d.Rand, 2))), Net: draws.AnyNet(d.Rand),
 				Faults: d.Swarm(slices.Concat([]string{"kill", "power", "kill-at", "crash-loop", "kill-recovery", "disk-slow", "disk-full"}, draws.NetworkFaults[:])...),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					return append(draws.WritersAndReader(d.Rand, topics), draws.SessionConsumer(d.Rand, topics), recreator(d.Rand))
 				},
 			}
@@ -96,11 +97,11 @@ func CompactedDiskLost() harness.Scenario {
 			topics[0].Keys, topics[0].Tombstones, topics[0].TombstonesMs, topics[0].LagMs = 500, 2, 0, 0
 			return harness.Plan{
 				Nodes: nodes, Topics: topics, Net: draws.LAN(d.Rand), Faults: d.Swarm("net-fragments"), CopiesLostMax: 1, FullSize: true,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					steady := workload.Producer{
 						Topics: topics, Acks: -1, RecordsMax: 3, ValueBytes: 32, PartsMax: 3, InFlight: 1, Every: 40 * time.Millisecond, Timeout: draws.ClientTimeout,
 					}
-					return []workload.Actor{steady, draws.Consumer(d.Rand, topics)}
+					return []actor.Actor{steady, draws.Consumer(d.Rand, topics)}
 				},
 				Script: func(s *harness.Stage) {
 					for s.Next(s.Between(5*time.Second, 8*time.Second)) {

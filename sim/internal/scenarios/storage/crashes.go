@@ -9,9 +9,9 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -47,8 +47,8 @@ func RepeatedCrashes() harness.Scenario {
 			return harness.Plan{
 				Nodes: draws.OneNode(d.Rand), Topics: topics, Net: draws.AnyNet(d.Rand),
 				Faults: d.Swarm("disk-slow", "net-delay", "net-fragments", "net-resets"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{
+				Clients: func(topics []*actor.Topic) []actor.Actor {
+					return []actor.Actor{
 						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), draws.SessionConsumer(d.Rand, topics),
 						draws.Member(d.Rand, "g", topics), draws.Member(d.Rand, "g", topics),
 					}

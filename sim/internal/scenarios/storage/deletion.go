@@ -3,6 +3,7 @@ package storage
 import (
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -31,7 +32,7 @@ func RecordsDeleted() harness.Scenario {
 			p.Faults = d.Swarm("net-delay", "disk-slow", "disk-hang")
 			p.Faults.Allowed = append(p.Faults.Allowed, "kill", "pause", "net-partition")
 			clients := p.Clients
-			p.Clients = func(topics []*workload.Topic) []workload.Actor {
+			p.Clients = func(topics []*actor.Topic) []actor.Actor {
 				return append(clients(topics), workload.Admin{Topics: topics, Every: 200 * time.Millisecond, Timeout: draws.ClientTimeout, DeleteRecords: true})
 			}
 			return p

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/harness"
-	"github.com/moldau/moldau/sim/internal/workload"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -79,7 +79,7 @@ func failDirectory(s *harness.Stage) {
 	s.World.Await(node.Ready(), harness.RestartWait)
 }
 
-func announceDirectory(s *harness.Stage, how string, node *world.Node, dir string, topic *workload.Topic, partition int32, within time.Duration) {
+func announceDirectory(s *harness.Stage, how string, node *world.Node, dir string, topic *actor.Topic, partition int32, within time.Duration) {
 	s.World.Trace("inject", "directory-fails: "+dir+" of "+node.Host+" "+how)
 	s.Available(topic, partition, "directory "+dir+" of "+node.Host+", "+how, within)
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
+	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/scenarios/producers"
@@ -43,7 +45,7 @@ func DirMoves() harness.Scenario {
 			return harness.Plan{
 				Nodes: nodes, Topics: topics, Net: draws.AnyNet(d.Rand), Script: m.Run, Violations: m.Violations,
 				Faults: d.Swarm("kill", "power", "stop", "kill-recovery", "disk-slow", "disk-hang", "disk-full", "net-lost-replies"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					actors := draws.ClusterClients(d.Rand, topics)
 					if admin.Topics = topics; !compacting {
 						actors = append(actors, admin)
@@ -71,7 +73,7 @@ func DirMovesReplicated() harness.Scenario {
 				return p
 			}
 			p.Topics = producers.TransactionTopics(d.Rand, nodes)
-			p.Clients = func(topics []*workload.Topic) []workload.Actor {
+			p.Clients = func(topics []*actor.Topic) []actor.Actor {
 				return producers.TransactionClients(d.Rand, topics, nil)
 			}
 			return p
@@ -103,7 +105,7 @@ func NewDirMover(d *harness.Draw, nodes []world.NodeConfig) *dirMover {
 // Run moves one replica after another. A request may replace or cancel an earlier move.
 func (m *dirMover) Run(s *harness.Stage) {
 	m.nodes, m.mayKeepCopy = s.World.Nodes(), s.MayKeepCopy
-	operator := workload.NewOperator(s.Env("dirs"), harness.OperatorWait)
+	operator := operations.NewOperator(s.Env("dirs"), harness.OperatorWait)
 	defer operator.Close()
 	for s.Next(s.Between(0, m.PauseMax)) {
 		n := m.nodes[s.Rand.IntN(len(m.nodes))]
@@ -143,7 +145,7 @@ func ofMove(name string) bool {
 }
 
 // move requests one move, and sometimes crashes the node at one of its steps.
-func (m *dirMover) move(s *harness.Stage, operator *workload.Operator, n *world.Node, f harness.PartitionKey, dir string) {
+func (m *dirMover) move(s *harness.Stage, operator *operations.Operator, n *world.Node, f harness.PartitionKey, dir string) {
 	s.World.Trace("inject", fmt.Sprintf("dir-moves: %s of %s to %s", f.Name(), n.Host, dir))
 	fence, release, crash := n.Fence(), func() {}, false
 	if s.Rand.IntN(8) == 0 && !s.CrashesOne {

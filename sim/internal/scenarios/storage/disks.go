@@ -3,6 +3,7 @@ package storage
 import (
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -18,7 +19,7 @@ func DiskFull() harness.Scenario {
 			return harness.Plan{
 				Nodes: draws.OneNode(d.Rand), Topics: draws.Topics(d.Rand, 2), Net: draws.AnyNet(d.Rand), Resettle: draws.Settings,
 				Faults: d.Swarm("kill", "kill-at", "stop", "power", "disk-slow").With(draws.FrequentFaults(5*time.Second, "disk-full")...),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					return append(draws.WritersAndReader(d.Rand, topics), draws.Member(d.Rand, "g", topics),
 						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, DeleteRecords: true, Configs: true})
 				},
@@ -101,7 +102,7 @@ func TwoDirs() harness.Scenario {
 				Topics: topics, Net: draws.AnyNet(d.Rand), Resettle: draws.Settings,
 				Faults: d.Swarm("kill", "power", "stop", "disk-read-error", "disk-write-error", "disk-name-error", "disk-hang").
 					With(draws.Faults("disk-lost")...),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					return append(draws.WritersAndReader(d.Rand, topics), draws.Member(d.Rand, "g", topics),
 						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, AddPartitions: 6})
 				},

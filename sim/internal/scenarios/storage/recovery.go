@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -19,7 +20,7 @@ func Recovery() harness.Scenario {
 				Nodes: draws.OneNode(d.Rand), Topics: draws.Topics(d.Rand, 2), Net: draws.AnyNet(d.Rand), Resettle: draws.Settings,
 				Faults: d.Swarm("kill", "power", "kill-at", "crash-loop", "resettle", "disk-slow").With(draws.FrequentFaults(8*time.Second, "kill-recovery")...),
 
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					return append(draws.WritersAndReader(d.Rand, topics), draws.Member(d.Rand, "g", topics),
 						workload.IDTaker{Every: time.Second, Timeout: draws.ClientTimeout})
 				},
@@ -47,10 +48,10 @@ func JournalPower() harness.Scenario {
 			return harness.Plan{
 				Nodes: nodes, Topics: topics, Net: draws.AnyNet(d.Rand),
 				Faults: d.Swarm("kill-at", "kill-recovery", "disk-slow").With(draws.FrequentFaults(6*time.Second, "power")...),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					large := draws.PlainProducer(d.Rand, topics)
 					large.Acks, large.ValueBytes = -1, 8<<10
-					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics), draws.IdempotentProducer(d.Rand, topics), large, draws.Consumer(d.Rand, topics)}
+					return []actor.Actor{draws.IdempotentProducer(d.Rand, topics), draws.IdempotentProducer(d.Rand, topics), large, draws.Consumer(d.Rand, topics)}
 				},
 			}
 		},
@@ -86,12 +87,12 @@ func PowerLossAfterRoll() harness.Scenario {
 			topics[0].Partitions = int32(1 + d.Rand.IntN(2))
 			return harness.Plan{
 				Nodes: nodes, Topics: topics, Net: draws.AnyNet(d.Rand), Faults: d.Swarm("kill", "disk-slow").With(draws.FrequentFaults(3*time.Second, "power")...),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					p := draws.IdempotentProducer(d.Rand, topics)
 					p.ValueBytes, p.Every = 600, 50*time.Millisecond
 					q := draws.PlainProducer(d.Rand, topics)
 					q.Acks, q.ValueBytes = -1, 600
-					return []workload.Actor{p, q, draws.Consumer(d.Rand, topics)}
+					return []actor.Actor{p, q, draws.Consumer(d.Rand, topics)}
 				},
 			}
 		},

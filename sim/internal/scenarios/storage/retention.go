@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/internal/workload"
@@ -29,7 +30,7 @@ func Retention() harness.Scenario {
 			return harness.Plan{
 				Nodes: nodes, Topics: topics, Net: draws.AnyNet(d.Rand),
 				Faults: d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:], draws.ClockFaults[:])...).Without("resettle"),
-				Clients: func(topics []*workload.Topic) []workload.Actor {
+				Clients: func(topics []*actor.Topic) []actor.Actor {
 					return append(draws.WritersAndReader(d.Rand, topics), draws.SessionConsumer(d.Rand, topics),
 						workload.Admin{Topics: topics, Every: 2 * time.Second, Timeout: draws.ClientTimeout, DeleteRecords: true})
 				},
