@@ -234,6 +234,7 @@ func New(cfg Config) (*Broker, error) {
 		return nil, err
 	}
 	b.listenerGate.mayJoin, b.listenerGate.logins = b.mayJoin, b.logins
+	b.listenerGate.decoder = api.NewSASLDecoder()
 	b.life.OnEnd(b.closeStop)
 	return b, nil
 }

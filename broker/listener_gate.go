@@ -26,6 +26,7 @@ type listenerGate struct {
 	// mayJoin reports whether a caller may act as a node of the cluster.
 	mayJoin func(acl.Caller) bool
 	logins  *access.Logins
+	decoder access.Decoder
 
 	mu      sync.Mutex
 	handler server.Handler // nil until the controller runs
@@ -60,7 +61,7 @@ var errGateClosed = errors.New("the controller is not running yet")
 func (d *listenerGate) Serve(req *server.Request) (server.Body, bool, error) {
 	h, _, _ := d.targets()
 	if h == nil { // the other nodes of a new cluster authenticate before the controller runs
-		if body, taken, err := d.logins.Gate(req); taken || err != nil {
+		if body, taken, err := d.logins.Gate(d.decoder, req); taken || err != nil {
 			return body, false, err
 		}
 		return nil, false, errGateClosed

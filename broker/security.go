@@ -21,7 +21,6 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/broker/request/access"
-	"github.com/moldau/moldau/broker/request/api"
 	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/security/tlshost"
@@ -96,7 +95,7 @@ func (b *Broker) newLogins() (*access.Logins, error) {
 		}
 		cfg.Of[l.Name] = login
 	}
-	return access.NewLogins(cfg, api.NewSASLDecoder()), nil
+	return access.NewLogins(cfg), nil
 }
 
 // imageIfAny returns the current metadata image, or nil if there is none yet.

@@ -200,8 +200,7 @@ const (
 	configDeleteOnDisable = "remote.log.delete.on.disable"
 )
 
-// fullTable is a ConfigValidator that also knows the configs of tiered storage, mirror topics and
-// groups.
+// fullTable is a ConfigValidator that also knows the configs of tiered storage and mirror topics.
 type fullTable struct{ retentionTable }
 
 func (v fullTable) ValidateTopic(name, value string) error {

@@ -28,9 +28,8 @@ import (
 
 // Logins performs SASL authentication for the clients of a node's listeners.
 type Logins struct {
-	cfg     LoginsConfig
-	decoder Decoder
-	own     sasl.Memo
+	cfg LoginsConfig
+	own sasl.Memo
 	// tokens caches the credentials of delegation tokens, because the tasks of a job share one token.
 	tokens   sasl.Memo
 	counters map[loginKind]*loginCounters
@@ -69,8 +68,8 @@ type Decoder interface {
 }
 
 // NewLogins returns a Logins with the given configuration.
-func NewLogins(cfg LoginsConfig, d Decoder) *Logins {
-	return &Logins{cfg: cfg, decoder: d, counters: newLoginCounters(cfg.Of)}
+func NewLogins(cfg LoginsConfig) *Logins {
+	return &Logins{cfg: cfg, counters: newLoginCounters(cfg.Of)}
 }
 
 // Wants reports whether a listener requires SASL authentication.
@@ -97,13 +96,8 @@ type login struct {
 }
 
 // Gate intercepts every request before the handler. It returns taken == false if the handler should
-// process the request.
-func (l *Logins) Gate(req *server.Request) (body server.Body, taken bool, err error) {
-	return Gate(l, l.decoder, req)
-}
-
-// Gate is like Logins.Gate, but l may be nil. No listener then requires SASL.
-func Gate(l *Logins, d Decoder, req *server.Request) (body server.Body, taken bool, err error) {
+// process the request. If l is nil, no listener requires SASL.
+func (l *Logins) Gate(d Decoder, req *server.Request) (body server.Body, taken bool, err error) {
 	c := req.Conn
 	if !l.Wants(c.Listener.Name) || c.Plain {
 		if req.Key == keySASLHandshake || req.Key == keySASLAuthenticate {

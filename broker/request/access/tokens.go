@@ -50,7 +50,9 @@ func revokesToken(r kmsg.Request) bool {
 
 // ChangeToken authorizes and audits a request that changes a token. submit sends the request to the
 // controller.
-func (l *Logins) ChangeToken(c *server.Conn, may *Permissions, img *metaimage.Image, r kmsg.Request, submit func() kmsg.Response) kmsg.Response {
+func (l *Logins) ChangeToken(
+	c *server.Conn, may *Permissions, img *metaimage.Image, r kmsg.Request, submit func() kmsg.Response,
+) kmsg.Response {
 	if code := l.checkTokenChange(c, may, img, r); code != kafka.ErrNone {
 		return tokenError(r, c.Principal, code)
 	}
@@ -138,7 +140,9 @@ func (l *Logins) tokenIDOf(img *metaimage.Image, r kmsg.Request) string {
 }
 
 // DescribeTokens returns the tokens that the caller may see, with their HMACs.
-func (l *Logins) DescribeTokens(c *server.Conn, may *Permissions, img *metaimage.Image, r *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
+func (l *Logins) DescribeTokens(
+	c *server.Conn, may *Permissions, img *metaimage.Image, r *kmsg.DescribeDelegationTokenRequest,
+) kmsg.Response {
 	resp := kmsg.NewPtrDescribeDelegationTokenResponse()
 	switch {
 	case !mayManageTokens(c) || may.boundByGroups():

@@ -19,7 +19,8 @@ func changesToken(key int16) bool {
 // changeToken handles CreateDelegationToken, RenewDelegationToken and ExpireDelegationToken.
 func (h *Handler) changeToken(req *server.Request, r kmsg.Request) kmsg.Response {
 	may := h.accessFor(req)
-	return h.cfg.Logins.ChangeToken(req.Conn, &may, h.cfg.Manager.Image(), r, func() kmsg.Response { return h.forwardFor(req, r) })
+	submit := func() kmsg.Response { return h.forwardFor(req, r) }
+	return h.cfg.Logins.ChangeToken(req.Conn, &may, h.cfg.Manager.Image(), r, submit)
 }
 
 func (h *Handler) describeTokens(req *server.Request, r *kmsg.DescribeDelegationTokenRequest) kmsg.Response {

@@ -45,7 +45,10 @@ type ControllerHandler struct {
 }
 
 // NewController returns a ControllerHandler.
-func NewController(nodeID int32, clusterID string, q Quorum, image func() *metaimage.Image, access *access.Access, logins *access.Logins) *ControllerHandler {
+func NewController(
+	nodeID int32, clusterID string, q Quorum, image func() *metaimage.Image,
+	access *access.Access, logins *access.Logins,
+) *ControllerHandler {
 	return &ControllerHandler{
 		nodeID: nodeID, clusterID: clusterID, guard: newGuard(),
 		rules: controllerRules(), quorum: q, image: image, access: access, logins: logins, conns: map[session]*server.Conn{},
@@ -94,7 +97,7 @@ func (h *ControllerHandler) Serve(req *server.Request) (server.Body, bool, error
 		}
 		return nil, false, server.Refused{Text: fmt.Sprintf("%s v%d is not supported on controller listeners", kmsg.NameForKey(req.Key), req.Version)}
 	}
-	if body, taken, err := access.Gate(h.logins, h.guard, req); taken || err != nil {
+	if body, taken, err := h.logins.Gate(h.guard, req); taken || err != nil {
 		return body, false, err
 	}
 	decoded, n, err := decode(h.guard, &h.gate, req)
@@ -185,7 +188,8 @@ func (h *ControllerHandler) handle(req *server.Request, may *access.Permissions,
 	case *kmsg.CreateDelegationTokenRequest, *kmsg.RenewDelegationTokenRequest, *kmsg.ExpireDelegationTokenRequest:
 		if req.Key != keyEnvelope { // otherwise the broker has authorized the request
 			own := h.access.OfConn(req.Conn, h.image)
-			return h.logins.ChangeToken(req.Conn, &own, h.image(), r, func() kmsg.Response { return h.dispatch(req, by, r) })
+			submit := func() kmsg.Response { return h.dispatch(req, by, r) }
+			return h.logins.ChangeToken(req.Conn, &own, h.image(), r, submit)
 		}
 	case *kmsg.BrokerHeartbeatRequest:
 		h.recordHeartbeat(req.Conn, session{r.BrokerID, r.BrokerEpoch})

@@ -202,7 +202,7 @@ func (h *Handler) Serve(req *server.Request) (server.Body, bool, error) {
 	if rule == nil {
 		return h.unsupportedRequest(req)
 	}
-	body, taken, err := access.Gate(h.cfg.Logins, h.guard, req)
+	body, taken, err := h.cfg.Logins.Gate(h.guard, req)
 	if err == nil {
 		err = h.tenants.AdmitMember(req)
 	}
