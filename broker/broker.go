@@ -219,7 +219,7 @@ func New(cfg Config) (*Broker, error) {
 		tls: tlsnet.New(),
 		cfg: cfg, internal: memnet.NewUntil(cfg.Clock, l.Over()), life: l,
 		listenerGate: &listenerGate{events: cfg.Events}, ready: make(chan struct{}), failed: make(chan error, 1), stop: make(chan struct{}),
-		lag: status.NewLag(), waits: waits.NewBoard(cfg.Clock), tails: logdir.NewTails(cfg.tailBytes(), cfg.Tuning.TailChunkBytes),
+		lag: status.NewLag(), waits: waits.NewBoard(cfg.Clock), tails: tail.NewArena(cfg.tailBytes(), cfg.Tuning.TailChunkBytes),
 	}
 	if b.encryption.b = b; cfg.MasterKey != nil {
 		b.keys = seal.NewKeys(cfg.Entropy)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/memfs"
@@ -26,7 +27,7 @@ func (*toy) Handle(_ coord.Times, _ coord.Topics, req coord.Request) coord.Outco
 	return coord.Outcome{Immediate: []coord.Reply{{Token: req.Token, Response: req.Body.ResponseKind()}}}
 }
 func (*toy) Writes(kmsg.Request) bool           { return false }
-func (*toy) Deleted([]coord.DeletedTopic)       {}
+func (*toy) Deleted([]metaimage.TopicRef)       {}
 func (m *toy) Replay(coord.Record, int64) error { m.found++; return nil }
 func (*toy) Loaded(coord.Times, coord.Topics)   {}
 func (m *toy) Tick(coord.Times, coord.Topics) coord.Outcome {

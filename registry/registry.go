@@ -140,7 +140,10 @@ func run(ctx context.Context, h *service.Host) error {
 	if err := r.join(ctx, &all, group); err != nil {
 		return err
 	}
-	return h.Serve(ctx, api.New(api.Config{Store: state, Core: r, HTTP: h.Peers(), Logger: h.Logger, ClusterID: clusterID, GroupID: group, Subjects: r}))
+	return h.Serve(ctx, api.New(api.Config{
+		Store: state, Core: r, HTTP: h.Peers(), Logger: h.Logger, ClusterID: clusterID, GroupID: group,
+		Permitted: permittedSubjects,
+	}))
 }
 
 // prepareTopic connects to the cluster and prepares the topic. It retries until limit has passed.

@@ -10,9 +10,9 @@ import (
 	"github.com/moldau/moldau/internal/service"
 )
 
-// Permitted implements api.SubjectAuthorizer. Kafka has no ACL resource type for subjects, so
+// permittedSubjects implements api.Config.Permitted. Kafka has no ACL resource type for subjects, so
 // a subject has the ACLs of a topic name that no real topic can have.
-func (*registry) Permitted(ctx context.Context, change bool, subjects []string) (permitted []string, err error) {
+func permittedSubjects(ctx context.Context, change bool, subjects []string) (permitted []string, err error) {
 	operation := kmsg.ACLOperationRead
 	if change {
 		operation = kmsg.ACLOperationWrite

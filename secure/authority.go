@@ -20,17 +20,7 @@ type Authority struct {
 	certificate *x509.Certificate
 	key         crypto.Signer
 	// intermediates are the certificates that lead to the root, starting with the CA's own. A root has none.
-	intermediates *chain
-}
-
-// chain is a list of certificates in DER. As a pointer, it keeps Authority comparable.
-type chain [][]byte
-
-func (c *chain) all() [][]byte {
-	if c == nil {
-		return nil
-	}
-	return *c
+	intermediates [][]byte
 }
 
 // clockSlack is the tolerated clock difference between hosts. Certificates are valid from that long
@@ -93,7 +83,7 @@ func (a *Authority) Issue(random io.Reader, user string, names []string, now tim
 	if err != nil {
 		return nil, err
 	}
-	return encode(key, append([][]byte{der}, a.intermediates.all()...)...)
+	return encode(key, append([][]byte{der}, a.intermediates...)...)
 }
 
 // Certificate returns the CA certificate as PEM.
@@ -103,8 +93,8 @@ func (a *Authority) Certificate() []byte {
 
 // Encode returns the CA's key and certificate as PEM.
 func (a *Authority) Encode() ([]byte, error) {
-	if a.intermediates != nil {
-		return encode(a.key, a.intermediates.all()...)
+	if len(a.intermediates) > 0 {
+		return encode(a.key, a.intermediates...)
 	}
 	return encode(a.key, a.certificate.Raw)
 }
@@ -143,7 +133,7 @@ func ReadEncryptedAuthority(b []byte, password string) (*Authority, error) {
 			return nil, err
 		}
 		if !bytes.Equal(c.RawIssuer, c.RawSubject) {
-			a.intermediates = new(chain(append(a.intermediates.all(), der)))
+			a.intermediates = append(a.intermediates, der)
 		}
 	}
 	return a, nil

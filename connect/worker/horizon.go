@@ -44,7 +44,7 @@ func (s *sourceRun) storeHorizon(ctx context.Context) error {
 		}
 		s.checkpointed = false
 	}
-	entry, err := s.Offsets.Entry(s.id.Connector, Offset{Partition: update.Record.SourcePartition, Offset: update.Record.SourceOffset})
+	entry, err := s.Offsets.Entry(s.id.Connector, sdk.Offset{Partition: update.Record.SourcePartition, Offset: update.Record.SourceOffset})
 	if err != nil {
 		return err
 	}

@@ -9,9 +9,6 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-// Offset is the position from which a source resumes in one source partition.
-type Offset = sdk.Offset
-
 // Offsets holds the offsets of all source connectors, as stored in the connect-offsets topic:
 //
 //	["connector",{"filename":"a.txt"}] → {"position":42}
@@ -21,7 +18,7 @@ type Offsets struct {
 }
 
 type storedOffset struct {
-	Offset
+	sdk.Offset
 	key string // as written; another worker may order the fields differently
 }
 
@@ -52,14 +49,14 @@ func (o *Offsets) Take(key, value []byte, _ int64) {
 	if o.known[connector] == nil {
 		o.known[connector] = map[string]*storedOffset{}
 	}
-	o.known[connector][at] = &storedOffset{Offset{Partition: partition, Offset: where}, string(key)}
+	o.known[connector][at] = &storedOffset{sdk.Offset{Partition: partition, Offset: where}, string(key)}
 }
 
 // Of returns the offsets of a connector, sorted by source partition.
-func (o *Offsets) Of(connector string) []Offset {
+func (o *Offsets) Of(connector string) []sdk.Offset {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	out := []Offset{}
+	out := []sdk.Offset{}
 	for _, key := range sdk.SortedKeys(o.known[connector]) {
 		out = append(out, o.known[connector][key].Offset)
 	}
@@ -77,7 +74,7 @@ func (o *Offsets) lookup(connector string, partition map[string]any) map[string]
 }
 
 // Entry returns the record that stores an offset. A nil offset yields a tombstone.
-func (o *Offsets) Entry(connector string, at Offset) (journal.Entry, error) {
+func (o *Offsets) Entry(connector string, at sdk.Offset) (journal.Entry, error) {
 	partition := sdk.PartitionKey(at.Partition)
 	o.mu.Lock()
 	key := ""

@@ -12,10 +12,10 @@ import (
 // be stored. Acknowledgements can arrive in any order.
 type tracker struct {
 	mu     sync.Mutex
-	queue  []tracked         // pending records, in order
-	first  int               // sequence number of queue[0]
-	ready  map[string]Offset // offsets of records that left the queue, returned by take
-	foldAt int               // queue length at which add calls fold
+	queue  []tracked             // pending records, in order
+	first  int                   // sequence number of queue[0]
+	ready  map[string]sdk.Offset // offsets of records that left the queue, returned by take
+	foldAt int                   // queue length at which add calls fold
 }
 
 // queueMin is the queue length below which add does not remove completed records.
@@ -55,7 +55,7 @@ func (t *tracker) settled() bool {
 
 // take removes and returns the latest offset of each source partition up to which all records are
 // done.
-func (t *tracker) take() map[string]Offset {
+func (t *tracker) take() map[string]sdk.Offset {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.fold()
@@ -66,7 +66,7 @@ func (t *tracker) take() map[string]Offset {
 
 // putBack undoes a take whose offsets were not stored. Newer offsets of the same partitions take
 // precedence.
-func (t *tracker) putBack(taken map[string]Offset) {
+func (t *tracker) putBack(taken map[string]sdk.Offset) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(taken) > 0 {
@@ -101,7 +101,7 @@ func (t *tracker) fold() {
 // setReady records the offset of a completed record. The caller must hold mu.
 func (t *tracker) setReady(e *tracked) {
 	if t.ready == nil {
-		t.ready = map[string]Offset{}
+		t.ready = map[string]sdk.Offset{}
 	}
-	t.ready[sdk.PartitionKey(e.partition)] = Offset{Partition: e.partition, Offset: e.offset}
+	t.ready[sdk.PartitionKey(e.partition)] = sdk.Offset{Partition: e.partition, Offset: e.offset}
 }

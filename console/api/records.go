@@ -63,7 +63,7 @@ func (a *API) query(r *request, reader *records.Reader) (q records.Query, err er
 	if err != nil {
 		return q, err
 	}
-	if q.Filter, err = records.ParseFilterIn(params.Get("q"), zone); err != nil {
+	if q.Filter, err = records.ParseFilter(params.Get("q"), zone); err != nil {
 		return q, badRequest(err.Error())
 	}
 	if masks := r.masks(); len(masks) > 0 && q.Filter != nil {

@@ -131,16 +131,6 @@ func (r *Reader) awaitRecords(ctx context.Context, at source, offset int64, byte
 	}
 }
 
-// TimeAt returns the timestamp of the first record at or after an offset, in milliseconds since the
-// Unix epoch, or 0 if First finds no such record.
-func (r *Reader) TimeAt(ctx context.Context, leader int32, id kadm.TopicID, partition int32, offset int64) (int64, error) {
-	rec, _, err := r.First(ctx, leader, id, partition, offset)
-	if rec == nil {
-		return 0, err
-	}
-	return rec.Timestamp, nil
-}
-
 // First returns the first record at or after an offset, and the offset of that record. It reads
 // little data. If it finds no record, it returns nil and the offset at which it stopped.
 func (r *Reader) First(ctx context.Context, leader int32, id kadm.TopicID, partition int32, offset int64) (*Record, int64, error) {

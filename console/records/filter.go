@@ -32,11 +32,8 @@ const filterBytesMax = 4096
 //	time > "2026-12-24 18:00" and not partition = 3
 //
 // An empty expression matches all records and returns a nil Filter.
-func ParseFilter(text string) (Filter, error) { return ParseFilterIn(text, time.UTC) }
-
-// ParseFilterIn is like ParseFilter, but reads timestamps without an offset in the given zone
-// instead of UTC.
-func ParseFilterIn(text string, zone *time.Location) (Filter, error) {
+// Timestamps without an offset are read in the given zone.
+func ParseFilter(text string, zone *time.Location) (Filter, error) {
 	if len(text) > filterBytesMax {
 		return nil, fmt.Errorf("the filter is longer than %d bytes", filterBytesMax)
 	}

@@ -3,6 +3,7 @@ package records
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -27,7 +28,7 @@ func TestFilter(t *testing.T) {
 		`!(partition == 3)`: false, `!value.gone exists&&!(size<>0&&offset<5)`: true, `partition = 3 || offset < 5 && offset > 5`: true, `offset>5&&not partition=3`: false,
 		`key != a||b`: true, `key matches ^x||cz`: true, `key != a&&key`: true, `key != "a && b"`: true, `tea && web`: false,
 	} {
-		f, err := ParseFilter(text)
+		f, err := ParseFilter(text, time.UTC)
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 			continue
@@ -52,7 +53,7 @@ func TestFilterErrors(t *testing.T) {
 		`price > 5`:                "expected key, value",
 		strings.Repeat("x=", 3000): "longer than",
 	} {
-		if _, err := ParseFilter(text); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ParseFilter(text, time.UTC); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40s: got %v, want %q", text, err, want)
 		}
 	}
@@ -99,7 +100,7 @@ func TestFilterIsExact(t *testing.T) {
 		`value.total > 500`: true, `value.total.int = 600`: true, `value.buyer.city = Brno`: true, `value.city exists`: false, `value contains Brno`: true,
 		`"\"zip\":\"007\""`: true,
 	} {
-		if f, err := ParseFilter(text); err != nil || f(r) != want {
+		if f, err := ParseFilter(text, time.UTC); err != nil || f(r) != want {
 			t.Errorf("%s: want %v (%v)", text, want, err)
 		}
 	}

@@ -3,6 +3,7 @@ package records
 import (
 	"encoding/binary"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -17,7 +18,7 @@ func long(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n))
 func checkFilters(t *testing.T, r *Record, cases map[string]bool) {
 	t.Helper()
 	for text, want := range cases {
-		f, err := ParseFilter(text)
+		f, err := ParseFilter(text, time.UTC)
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 		} else if got := f(r); got != want {

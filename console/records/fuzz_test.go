@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strconv"
 	"testing"
+	"time"
 	"unicode/utf8"
 )
 
@@ -58,7 +59,7 @@ func FuzzFilter(f *testing.F) {
 	f.Add(`(value.items[1].sku matches "p.*" or not key startswith cz) and header.source exists`)
 	f.Add(`time > "2026-12-24 10:00" and value.total >= 612.50 and offset != 3`)
 	f.Fuzz(func(t *testing.T, text string) {
-		filter, err := ParseFilter(text)
+		filter, err := ParseFilter(text, time.UTC)
 		if err != nil || filter == nil {
 			return
 		}

@@ -23,7 +23,7 @@ func TestFilterComparesLogicalTypes(t *testing.T) {
 		`value.local = "2026-12-24 18:30"`: true, `value.day = "2026-12-24"`: true, `value.day < "2027-01-01"`: true,
 		`value.clock = "18:30"`: true, `value.clock > "18:30:00"`: false,
 	} {
-		if f, err := ParseFilterIn(text, time.FixedZone("", 3600)); err != nil || f(r) != want {
+		if f, err := ParseFilter(text, time.FixedZone("", 3600)); err != nil || f(r) != want {
 			t.Errorf("%s: want %v (%v)", text, want, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -72,7 +73,7 @@ func randomResponse(random *rand.Rand) (p kmsg.FetchResponseTopicPartition) {
 func TestPruningKeepsResults(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, text := range []string{"value.n = 3", "WEB", "header.source exists", "not value exists", "key = k and offset > 9", "time = 1000000000005", "time = 1000000000002", "partition = 4"} {
-		filter, err := ParseFilter(text)
+		filter, err := ParseFilter(text, time.UTC)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,7 +106,7 @@ func TestPruningKeepsResults(t *testing.T) {
 func TestPruningDoesNotAllocate(t *testing.T) {
 	data := appendBatch(nil, 0, 0, slices.Repeat([]kmsg.Record{{Key: []byte("k"), Value: []byte(`{"id":12,"name":"tea"}`)}}, 100)...)
 	for _, text := range []string{"coffee", "value.id = 13", `value.name = "coffee"`, "value.name contains off"} {
-		filter, err := ParseFilter(text)
+		filter, err := ParseFilter(text, time.UTC)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -112,12 +112,6 @@ func looksJSON(data []byte) bool {
 	return s.at < len(data) && (data[s.at] == '{' || data[s.at] == '[' || data[s.at] == '"')
 }
 
-// KeyJSON returns the key as JSON, or nil if it has no JSON form.
-func (r *Record) KeyJSON() []byte { return r.KeyDecoded().JSON }
-
-// ValueJSON returns the value as JSON, or nil if it has no JSON form.
-func (r *Record) ValueJSON() []byte { return r.ValueDecoded().JSON }
-
 // KeyDecoded returns the decoded key.
 func (r *Record) KeyDecoded() *Decoded { return r.decode(&r.key, true, r.Key) }
 

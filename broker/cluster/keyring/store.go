@@ -80,6 +80,3 @@ func newestStored(ctx context.Context, store object.Store, clusterID string) (*r
 	}
 	return r, nil
 }
-
-// IsRecord reports whether a restore must omit a record, because the newest ring replaces it.
-func IsRecord(r metarecord.Record) bool { return keystate.IsReplaced(r) }

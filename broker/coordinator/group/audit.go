@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/coordinator/group/internal/core"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/internal/base/invariant"
 )
@@ -29,7 +30,7 @@ type auditor struct {
 	topics  topicWatch
 	steps   int
 	waiting map[coord.Token]kmsg.Request // the requests without a response
-	deleted []coord.DeletedTopic         // the topics whose offsets the next jobs must remove
+	deleted []metaimage.TopicRef         // the topics whose offsets the next jobs must remove
 }
 
 // replyAuditor is a group type that checks responses, including the responses to earlier requests.

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 )
 
@@ -170,13 +171,13 @@ func (w *world) command(line string) error {
 		w.topics[a.str("name", "")] = testTopic{topicID(byte(a.num("id", 0))), a.num("partitions", 1)}
 	case "delete-topic":
 		name := a.str("name", "")
-		gone := coord.DeletedTopic{Name: name, ID: w.topics[name].id}
+		gone := metaimage.TopicRef{Name: name, ID: w.topics[name].id}
 		if a.str("now", "") == "" {
 			delete(w.topics, name)
 		} else {
 			w.topics[name] = testTopic{topicID(byte(a.num("now", 0))), 8}
 		}
-		w.rt.Deleted([]coord.DeletedTopic{gone})
+		w.rt.Deleted([]metaimage.TopicRef{gone})
 		w.commit()
 		w.settle()
 	case "record": // a record written by another software version

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/coordinator/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/partition/coord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
@@ -23,7 +23,7 @@ func (m *Machine) queue(j job) { m.step.Defer(func() bool { return j.step(m) }) 
 
 // topicJob removes the offsets of a deleted topic.
 type topicJob struct {
-	topic coord.DeletedTopic
+	topic metaimage.TopicRef
 	ids   []string // remaining groups; nil before the first step
 	begun bool
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/coordinator/group/internal/classic"
 	"github.com/moldau/moldau/broker/coordinator/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
@@ -161,7 +162,7 @@ func (m *Machine) Changed(topics []string) {
 }
 
 // Deleted schedules the removal of the offsets of deleted topics.
-func (m *Machine) Deleted(deleted []coord.DeletedTopic) {
+func (m *Machine) Deleted(deleted []metaimage.TopicRef) {
 	if invariant.Enabled {
 		m.auditor().deleted = append(m.auditor().deleted, deleted...)
 	}

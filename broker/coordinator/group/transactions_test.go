@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 )
 
@@ -141,7 +142,7 @@ func TestRemovalKeepsPendingOffset(t *testing.T) {
 		w.commitOffset(5)
 		w.topics["t"] = testTopic{topicID(7), 8}
 		w.commitIn(9, 500)
-		w.rt.Deleted([]coord.DeletedTopic{{Name: "t", ID: topicID(1)}})
+		w.rt.Deleted([]metaimage.TopicRef{{Name: "t", ID: topicID(1)}})
 		w.settle()
 		w.end(9)
 		w.check(t, 500)
@@ -169,7 +170,7 @@ func TestRecreatedTopicKeepsOffsetDuringTransaction(t *testing.T) {
 	w.topics["t"] = testTopic{partitions: 8} // the next offset is stored without a topic ID
 	w.commitIn(9, 500)
 	w.topics["t"] = recreated
-	w.rt.Deleted([]coord.DeletedTopic{{Name: "t", ID: topicID(1)}})
+	w.rt.Deleted([]metaimage.TopicRef{{Name: "t", ID: topicID(1)}})
 	w.settle()
 	w.check(t, 5)
 	w.end(9)
@@ -191,7 +192,7 @@ func TestDeletePendingOffset(t *testing.T) {
 	t.Run("its topic", func(t *testing.T) {
 		w := newTxnWorld()
 		w.commitIn(9, 500)
-		w.rt.Deleted([]coord.DeletedTopic{{Name: "t", ID: topicID(1)}})
+		w.rt.Deleted([]metaimage.TopicRef{{Name: "t", ID: topicID(1)}})
 		w.settle()
 		w.end(9)
 		w.check(t, absent)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
@@ -120,7 +121,7 @@ func (m *Machine) Writes(req kmsg.Request) bool {
 
 // Deleted implements coord.Machine. A deleted topic needs no markers. The coordinator notices the
 // deletion when it next sends them.
-func (m *Machine) Deleted([]coord.DeletedTopic) {}
+func (m *Machine) Deleted([]metaimage.TopicRef) {}
 
 // Loaded implements coord.Machine. It resumes completing transactions and restarts timeouts from
 // the start times in the log.

@@ -145,7 +145,7 @@ func (f *Finder) protectRecords(ctx context.Context, img *metaimage.Image, objec
 	}
 	records := slices.Collect(img.Records())
 	if len(ring) > 0 {
-		records = append(slices.DeleteFunc(records, keyring.IsRecord), ring...)
+		records = append(slices.DeleteFunc(records, keystate.IsReplaced), ring...)
 	}
 	records = append(records, &metarecord.Config{ResourceType: int8(metaimage.ResourceBroker), Name: config.RetentionPausedProperty, Value: new("true")})
 	loader := metaimage.NewLoader(img.ClusterID())

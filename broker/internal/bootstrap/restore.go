@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/cluster/keyring"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/metadata/keystate"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/remote/backup/archive"
@@ -139,7 +140,7 @@ func (r *Restorer) restoreRecords(ctx context.Context) ([]metarecord.Record, err
 	if drill {
 		records = append(records, restore.DrillRecord())
 	}
-	return append(slices.DeleteFunc(records, keyring.IsRecord), ring...), err
+	return append(slices.DeleteFunc(records, keystate.IsReplaced), ring...), err
 }
 
 // isDrill implements Restore.Drill. img is the metadata of the restore point.

@@ -139,9 +139,6 @@ type Topics interface {
 	Leader(name string, partition int32) int32
 }
 
-// DeletedTopic identifies a topic that was removed from the metadata.
-type DeletedTopic = metaimage.TopicRef
-
 // Machine is the coordinator state machine of one partition. It has no goroutines and reads no
 // clocks. It is not safe for concurrent use.
 //
@@ -161,7 +158,7 @@ type Machine interface {
 	Writes(req kmsg.Request) bool
 	// Deleted notifies the Machine of deleted topics. The resulting work is done by Tick, which
 	// becomes due immediately.
-	Deleted(deleted []DeletedTopic)
+	Deleted(deleted []metaimage.TopicRef)
 	// Replay applies one record from the log. It is called only during a load, in offset order. Key
 	// and Value are valid only during the call. An error means that the record cannot be decoded,
 	// and the Machine is unchanged.

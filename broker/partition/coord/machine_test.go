@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // traced is a scripted state machine that implements all optional interfaces and logs their calls.
@@ -18,11 +19,11 @@ type traced struct {
 	f *tracedFixture
 }
 
-func (m traced) SetMaxMessageBytes(n int)    { m.f.maxMessageBytes = n }
-func (m traced) Deleted(list []DeletedTopic) { m.f.note("deleted %s", list[0].Name) }
-func (m traced) Changed(topics []string)     { m.f.note("changed %s", topics[0]) }
-func (m traced) Census() []Count             { return []Count{{"groups", 1}} }
-func (m traced) Kept(atMost int) []Kept      { return make([]Kept, atMost) }
+func (m traced) SetMaxMessageBytes(n int)          { m.f.maxMessageBytes = n }
+func (m traced) Deleted(list []metaimage.TopicRef) { m.f.note("deleted %s", list[0].Name) }
+func (m traced) Changed(topics []string)           { m.f.note("changed %s", topics[0]) }
+func (m traced) Census() []Count                   { return []Count{{"groups", 1}} }
+func (m traced) Kept(atMost int) []Kept            { return make([]Kept, atMost) }
 
 func (m traced) Replay(rec Record, offset int64) error {
 	m.f.note("%d: %s", offset, rec.Key)
@@ -110,7 +111,7 @@ func TestOnlyActiveMachineIsCalled(t *testing.T) {
 		func() { f.rt.Fail(errors.New("disk")) },
 	} {
 		enter()
-		f.rt.Deleted([]DeletedTopic{{Name: "a"}})
+		f.rt.Deleted([]metaimage.TopicRef{{Name: "a"}})
 		f.rt.Changed([]string{"b"})
 		f.rt.Answered(Times{}, nil, 1, nil)
 		counts, offsets := len(f.rt.Census()), len(f.rt.Kept(2))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/simhook/mark"
@@ -280,7 +281,7 @@ func (r *Runtime) Answered(t Times, topics Topics, id uint64, resp kmsg.Response
 }
 
 // Deleted notifies the state machine of deleted topics.
-func (r *Runtime) Deleted(deleted []DeletedTopic) {
+func (r *Runtime) Deleted(deleted []metaimage.TopicRef) {
 	if r.state == Active {
 		r.machine.Deleted(deleted)
 	}

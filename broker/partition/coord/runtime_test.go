@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock"
 )
@@ -32,7 +33,7 @@ func (s *scripted) take() Outcome {
 }
 
 func (s *scripted) Handle(Times, Topics, Request) Outcome { return s.take() }
-func (s *scripted) Deleted([]DeletedTopic)                {}
+func (s *scripted) Deleted([]metaimage.TopicRef)          {}
 func (s *scripted) Writes(kmsg.Request) bool              { return !s.reads }
 func (s *scripted) Tick(Times, Topics) Outcome            { return s.take() }
 func (s *scripted) SetMaxMessageBytes(int)                {}

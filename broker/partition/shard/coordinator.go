@@ -407,7 +407,7 @@ func (m *topicsChanged) on(s *Shard) {
 }
 
 // topicsDeleted notifies a shard's coordinators of deleted topics.
-type topicsDeleted struct{ topics []coord.DeletedTopic }
+type topicsDeleted struct{ topics []metaimage.TopicRef }
 
 func (m *topicsDeleted) on(s *Shard) {
 	for _, h := range s.coords {

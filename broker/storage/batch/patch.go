@@ -34,10 +34,6 @@ func SetLeaderEpoch(b []byte, epoch int32) {
 	binary.BigEndian.PutUint32(b[leaderEpochAt:], uint32(epoch))
 }
 
-// SetAppendTime sets the timestamp type of the complete batch b to LogAppendTime and the time of
-// all its records to nowMs. It recomputes the checksum and does not modify the records.
-func SetAppendTime(b []byte, nowMs int64) { SetMaxTimestamp(b, LogAppendTime, nowMs) }
-
 // SetMaxTimestamp sets the timestamp type and the maximum timestamp (wall ms) of the complete batch
 // b. If either changes, it recomputes the checksum and, as Kafka does, clears unknown attribute
 // bits.

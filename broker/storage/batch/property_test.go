@@ -128,7 +128,7 @@ func TestPatches(t *testing.T) {
 		if err := CheckCRC(out); err != nil {
 			t.Fatal("offset and epoch are outside the checksum:", err)
 		}
-		SetAppendTime(out, now)
+		SetMaxTimestamp(out, LogAppendTime, now)
 		if err := CheckCRC(out); err != nil {
 			t.Fatal(err)
 		}

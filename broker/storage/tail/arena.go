@@ -106,19 +106,13 @@ func (a *Arena) pools() [2]*pool { return [...]*pool{&a.small, &a.large} }
 // Bytes returns the size of the allocated memory.
 func (a *Arena) Bytes() int64 { return a.small.bytes() + a.large.bytes() }
 
-// HasRoom reports whether another large tail may open.
-func (a *Arena) HasRoom() bool { return a.HasRoomFor(Large) }
-
-// HasRoomFor reports whether another tail of a size may open.
-func (a *Arena) HasRoomFor(size Size) bool { return a.pool(size).hasRoom() }
-
-// BusyBytes returns the number of bytes that a partition must receive in a period to have a large tail: one chunk.
-func (a *Arena) BusyBytes() int64 { return bound.Of("log.busy-bytes", a.large.chunkBytes, 1, 512) }
+// HasRoom reports whether another tail of a size may open.
+func (a *Arena) HasRoom(size Size) bool { return a.pool(size).hasRoom() }
 
 // justifies reports whether the appends of one period justify a tail of a size.
 func (a *Arena) justifies(size Size, u usage) bool {
 	if size == Large {
-		return u.bytes >= a.BusyBytes()
+		return u.bytes >= bound.Of("log.busy-bytes", a.large.chunkBytes, 1, 512)
 	}
 	frequent := u.appends >= bound.Of("log.frequent-appends", frequentAppends, 1, 4)
 	return frequent && u.bytes*appendsPerChunk <= int64(u.appends)*a.small.chunkBytes

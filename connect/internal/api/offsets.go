@@ -3,11 +3,11 @@ package api
 import (
 	"net/http"
 
-	"github.com/moldau/moldau/connect/worker"
+	"github.com/moldau/moldau/connect/sdk"
 )
 
 type offsets struct {
-	Offsets []worker.Offset `json:"offsets"`
+	Offsets []sdk.Offset `json:"offsets"`
 }
 
 func (a *api) offsets(r *http.Request) (int, any, error) {

@@ -24,7 +24,7 @@ const (
 
 // Offsets returns the offsets of a source connector, or the committed offsets of a sink connector's
 // group.
-func (h *Herder) Offsets(ctx context.Context, name string) ([]worker.Offset, error) {
+func (h *Herder) Offsets(ctx context.Context, name string) ([]sdk.Offset, error) {
 	c, err := h.Known(name)
 	if err != nil {
 		return nil, err
@@ -37,9 +37,9 @@ func (h *Herder) Offsets(ctx context.Context, name string) ([]worker.Offset, err
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, err
 	}
-	out := []worker.Offset{}
+	out := []sdk.Offset{}
 	for _, o := range committed.Sorted() {
-		out = append(out, worker.Offset{
+		out = append(out, sdk.Offset{
 			Partition: map[string]any{topicName: o.Topic, partitionName: o.Partition}, Offset: map[string]any{offsetName: o.At},
 		})
 	}
@@ -48,7 +48,7 @@ func (h *Herder) Offsets(ctx context.Context, name string) ([]worker.Offset, err
 
 // AlterOffsets changes the offsets of a stopped connector. An entry with a nil offset is deleted. A
 // nil list deletes all offsets.
-func (h *Herder) AlterOffsets(ctx context.Context, name string, to []worker.Offset) error {
+func (h *Herder) AlterOffsets(ctx context.Context, name string, to []sdk.Offset) error {
 	// The status becomes STOPPED as soon as the empty task list is written, but this worker may not
 	// have read that record yet.
 	if err := h.Configs.CatchUp(ctx); err != nil {
@@ -70,7 +70,7 @@ func (h *Herder) AlterOffsets(ctx context.Context, name string, to []worker.Offs
 	reset := to == nil
 	for _, o := range h.Worker.Offsets.Of(name) {
 		if reset || horizon.IsPartition(o.Partition) { // a horizon belongs to the history of the old offset
-			to = append(to, worker.Offset{Partition: o.Partition})
+			to = append(to, sdk.Offset{Partition: o.Partition})
 		}
 	}
 	var entries []journal.Entry
@@ -96,7 +96,7 @@ const groupEmptyTimeout = 10 * time.Second
 // groupRetryBackoff is the delay between attempts to change the offsets of a group that still has members.
 const groupRetryBackoff = 500 * time.Millisecond
 
-func (h *Herder) alterGroup(ctx context.Context, group string, to []worker.Offset) error {
+func (h *Herder) alterGroup(ctx context.Context, group string, to []sdk.Offset) error {
 	admin := kadm.NewClient(h.Client)
 	change := func() error {
 		if to == nil {

@@ -52,15 +52,9 @@ type Config struct {
 	Logger    *slog.Logger
 	ClusterID string // the Kafka cluster ID
 	GroupID   string // the group of the registry instances
-	// Subjects is used for callers whom Core.May denies. It may be nil.
-	Subjects SubjectAuthorizer
-}
-
-// SubjectAuthorizer checks a caller's permissions on single subjects.
-type SubjectAuthorizer interface {
 	// Permitted returns those of the subjects that the caller of a request may read or, if change is
-	// set, write.
-	Permitted(ctx context.Context, change bool, subjects []string) ([]string, error)
+	// set, write. It is used for callers whom Core.May denies, and may be nil.
+	Permitted func(ctx context.Context, change bool, subjects []string) ([]string, error)
 }
 
 // mediaTypes lists the supported media types in order of preference.

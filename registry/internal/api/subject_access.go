@@ -22,7 +22,7 @@ const notAuthorized = 40301
 func (c *call) authorize(change bool) error {
 	denied := c.api.Core.May(c.Context(), change)
 	var storeErr *store.Error
-	if c.api.Subjects == nil || !errors.As(denied, &storeErr) || storeErr.Code != notAuthorized {
+	if c.api.Permitted == nil || !errors.As(denied, &storeErr) || storeErr.Code != notAuthorized {
 		return denied
 	}
 	if allowed, err := c.allowedBySubject(change); err != nil || allowed {
@@ -112,7 +112,7 @@ func (c *call) permittedSchemas(listed []store.Listed) ([]store.Listed, error) {
 	for _, l := range listed {
 		subjects = append(append(subjects, l.Subject), l.Aliases...)
 	}
-	permitted, err := c.api.Subjects.Permitted(c.Context(), false, slices.Compact(slices.Sorted(slices.Values(subjects))))
+	permitted, err := c.api.Permitted(c.Context(), false, slices.Compact(slices.Sorted(slices.Values(subjects))))
 	if err != nil {
 		return nil, err
 	}
@@ -130,11 +130,11 @@ func (c *call) permittedSchemas(listed []store.Listed) ([]store.Listed, error) {
 
 func (c *call) permitsAll(change bool, subjects []string) (bool, error) {
 	subjects = slices.Compact(slices.Sorted(slices.Values(subjects)))
-	permitted, err := c.api.Subjects.Permitted(c.Context(), change, subjects)
+	permitted, err := c.api.Permitted(c.Context(), change, subjects)
 	return err == nil && len(permitted) == len(subjects), err
 }
 
 func (c *call) permitsAny(subjects []string) (bool, error) {
-	permitted, err := c.api.Subjects.Permitted(c.Context(), false, subjects)
+	permitted, err := c.api.Permitted(c.Context(), false, subjects)
 	return len(permitted) > 0, err
 }

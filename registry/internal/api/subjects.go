@@ -22,7 +22,7 @@ func listSubjects(c *call) (any, error) {
 	subjects := c.api.Store.Subjects(prefix, c.filter())
 	if c.onlyPermitted {
 		var err error
-		if subjects, err = c.api.Subjects.Permitted(c.Context(), false, subjects); err != nil {
+		if subjects, err = c.api.Permitted(c.Context(), false, subjects); err != nil {
 			return nil, err
 		}
 	}

@@ -62,9 +62,6 @@ func relativeTo(parent, subject string) string {
 	return joinName(ContextOf(parent), plain)
 }
 
-// IsDefaultContext reports whether a name is empty or names the default context.
-func IsDefaultContext(qualified string) bool { return CleanName(qualified) == "" }
-
 // isContext reports whether a name has a context and no subject.
 func isContext(qualified string) bool { _, subject := splitName(qualified); return subject == "" }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/tail"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 )
@@ -122,7 +123,7 @@ func (p *process) TakeBack(b []byte) {
 func (e *episode) start(image *memfs.FS) {
 	e.clock.Sleep(time.Millisecond, nil) // the names of deleted directories include the time
 	p := &process{woken: make(chan struct{}, 1), config: e.settings.dir}
-	p.config.Tails = logdir.NewTails(e.settings.tailBytes, e.settings.chunkBytes)
+	p.config.Tails = tail.NewArena(e.settings.tailBytes, e.settings.chunkBytes)
 	p.disk = &disk{FS: image, clock: e.clock, slow: e.settings.slow, wake: p.wake, isOffline: p.isOffline, rand: rand.New(rand.NewPCG(e.rand.Uint64(), 0)), hits: e.hits}
 	image.SetDirect(p.disk.draw(8) > 0)
 	image.Supervise(func() bool { return !p.disk.dead.Load() })

@@ -54,20 +54,6 @@ func (n Name) CanUnwrap() bool { return n != None && !n.isProtobuf() }
 
 func (n Name) isProtobuf() bool { return n == Protobuf || n == ProtobufNoSR }
 
-// SupportsKey reports whether the format can write a key column of a type. A query that creates
-// another kind of key switches to JSON.
-func (n Name) SupportsKey(t *types.Type) bool {
-	switch n {
-	case None:
-		return false
-	case Kafka:
-		return kafkaSupports(t)
-	case Delimited:
-		return !t.IsContainer() && t.Kind != types.KindDecimal
-	}
-	return true
-}
-
 // Wrapping determines how a single column is written.
 type Wrapping uint8
 

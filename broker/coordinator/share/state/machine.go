@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
@@ -209,7 +210,7 @@ func (m *Machine) Replay(rec coord.Record, _ int64) error {
 func (m *Machine) Loaded(coord.Times, coord.Topics) { m.sweep = true }
 
 // Deleted implements coord.Machine.
-func (m *Machine) Deleted([]coord.DeletedTopic) { m.sweep = true }
+func (m *Machine) Deleted([]metaimage.TopicRef) { m.sweep = true }
 
 // Deadline implements coord.Machine.
 func (m *Machine) Deadline() (clock.Mono, bool) { return 0, m.sweep }

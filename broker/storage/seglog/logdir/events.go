@@ -1,10 +1,6 @@
 package logdir
 
-import (
-	"log/slog"
-
-	"github.com/moldau/moldau/broker/storage/seglog/logdir/recovery"
-)
+import "log/slog"
 
 // DirectoryOffline reports that a log directory went offline.
 type DirectoryOffline struct {
@@ -61,9 +57,3 @@ func (NoFiles) Level() slog.Level { return slog.LevelError }
 func (e NoFiles) Attrs() []slog.Attr {
 	return []slog.Attr{slog.String("dir", e.Dir), slog.String("error", e.Err.Error())}
 }
-
-// RecoveryDone reports that a log directory was recovered.
-type RecoveryDone = recovery.Done
-
-// JournalDamaged reports a journal commit that may have been complete and cannot be read.
-type JournalDamaged = recovery.JournalDamaged

@@ -13,10 +13,6 @@ import (
 // to the file later. The journal is their only stored copy until then. Every user of a segment's handle
 // sees the tail through segmentFile. Access by the file's name must close the tail first.
 
-// NewTails returns the memory that a node's log directories share for tails, or nil if budget is too small.
-// chunkBytes is the size of their writes. It is a multiple of 4096, or zero for the default.
-func NewTails(budget, chunkBytes int64) *tail.Arena { return tail.NewArena(budget, chunkBytes) }
-
 // errBufferedByConfig is the reason for buffered writes if Config.Buffered is set.
 var errBufferedByConfig = errors.New("moldau.disk.direct is false")
 
@@ -103,7 +99,7 @@ func (l *lane) keepInTail(s *segment, data [][]byte, bytes int, position int64) 
 func (l *lane) mayOpenTail(s *segment, size tail.Size) bool {
 	d := l.d
 	switch {
-	case s.holes.Load() != nil, !d.cfg.Tails.HasRoomFor(size):
+	case s.holes.Load() != nil, !d.cfg.Tails.HasRoom(size):
 		return false
 	case size == tail.Large && !d.hasDescriptorForTail():
 		return false

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/journal"
+	"github.com/moldau/moldau/broker/storage/tail"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 )
@@ -19,7 +20,7 @@ const testChunkBytes = 2 * vfs.PageBytes
 
 // withTails gives partitions a tail after a few kilobytes, and lets some batches bypass the journal.
 func withTails(c *Config) {
-	c.Tails, c.InlineBytesMax = NewTails(16*testChunkBytes, testChunkBytes), 6000
+	c.Tails, c.InlineBytesMax = tail.NewArena(16*testChunkBytes, testChunkBytes), 6000
 }
 
 // busyLog returns a world with one log whose tail holds unwritten bytes.

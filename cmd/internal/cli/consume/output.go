@@ -33,7 +33,7 @@ type output struct {
 
 func newOutput(a *clikit.App, format, filter string) (o *output, err error) {
 	o = &output{app: a, hintsSchema: a.OutputIsTerminal()}
-	o.filter, err = records.ParseFilterIn(filter, time.Local)
+	o.filter, err = records.ParseFilter(filter, time.Local)
 	if err != nil {
 		return nil, fmt.Errorf("invalid value for --filter: %w", err)
 	}

@@ -85,7 +85,7 @@ func (w *world) TopicNames() iter.Seq[string] {
 func (w *world) setTopic(name string, partitions int) {
 	if w.topics[name] = partitions; partitions == 0 {
 		delete(w.topics, name)
-		w.machine.Deleted([]coord.DeletedTopic{{Name: name, ID: topicID(name)}})
+		w.machine.Deleted([]metaimage.TopicRef{{Name: name, ID: topicID(name)}})
 		return
 	}
 	w.machine.Changed([]string{name})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/moldau/moldau/broker/coordinator/share/state"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/partition/coord"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // TestRejectedHeartbeats checks Kafka's error codes for invalid heartbeats, which write no records.
@@ -83,7 +83,7 @@ func TestTopicChanges(t *testing.T) {
 	wantAssigned(2)
 
 	w.partitions = 0
-	w.machine.Deleted([]coord.DeletedTopic{{Name: "t", ID: kafka.UUID{'t'}}})
+	w.machine.Deleted([]metaimage.TopicRef{{Name: "t", ID: kafka.UUID{'t'}}})
 	wantAssigned(0)
 }
 
