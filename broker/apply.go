@@ -28,7 +28,7 @@ func (b *Broker) followLoop() {
 	again, armed := b.cfg.Clock.NewTimer(createRetryAfter), true
 	defer again.Stop()
 	for {
-		if !armed && b.manager.Load().Unmade() {
+		if !armed && b.manager.Load().HasPending() {
 			again.Reset(createRetryAfter)
 			armed = true
 		}
@@ -38,7 +38,7 @@ func (b *Broker) followLoop() {
 			b.applied.wake()
 		case <-again.C():
 			armed = false
-			b.manager.Load().MakeAgain()
+			b.manager.Load().RetryPending()
 		case <-b.stop:
 			return
 		}

@@ -81,9 +81,9 @@ type Config struct {
 	// LogLevel, if not nil, is the level of the logger behind Events. Clients may then change the
 	// level at run time.
 	LogLevel *slog.LevelVar
-	// Room, if not nil, wraps the startup of each named component and must call begin. Use it to
+	// WrapStart, if not nil, wraps the startup of each named component and must call begin. Use it to
 	// set profiler labels on the goroutines that begin starts.
-	Room func(name string, begin func())
+	WrapStart func(name string, begin func())
 	// Diagnose, if not nil, handles the authorized requests of `moldau doctor`. Only Moldau's own binary
 	// can set it.
 	Diagnose func(healthapi.Request) ([]byte, error)
@@ -242,13 +242,13 @@ func New(cfg Config) (*Broker, error) {
 // ErrAbandoned is returned by Run after a call to Abandon.
 var ErrAbandoned = errors.New("the node was abandoned")
 
-// labeled starts a component of the node through Config.Room.
+// labeled starts a component of the node through Config.WrapStart.
 func (b *Broker) labeled(name string, begin func()) {
-	if b.cfg.Room == nil {
+	if b.cfg.WrapStart == nil {
 		begin()
 		return
 	}
-	b.cfg.Room(name, begin)
+	b.cfg.WrapStart(name, begin)
 }
 
 // Abandon releases a node after a simulated crash, in which its clock, network and disk terminate

@@ -69,8 +69,8 @@ func (d *listenerGate) Serve(req *server.Request) (server.Body, bool, error) {
 	return h.Serve(req)
 }
 
-// TakesTurn implements server.Handler.
-func (d *listenerGate) TakesTurn(int16) bool { return false }
+// LimitsConcurrency implements server.Handler.
+func (d *listenerGate) LimitsConcurrency(int16) bool { return false }
 
 // Gone implements server.Handler.
 func (d *listenerGate) Gone(c *server.Conn) {

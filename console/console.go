@@ -40,8 +40,8 @@ func Service() service.Definition {
 			{Name: "moldau.console.name", Default: "this cluster", Doc: "Display name of the cluster in bootstrap.servers."},
 			{Name: "moldau.console.clusters", Kind: service.List, Doc: "Additional clusters, each as name=host:port. Separate multiple brokers of one cluster with +."},
 			{Name: "moldau.console.internal.topics", Kind: service.List, Doc: "Topics that count as internal, in addition to those of the brokers and the services. * matches any text."},
-			{Name: serde.IgnoreRulesProperty, Kind: service.Truth, Default: "false", Doc: "Whether to write with schemas whose data contract rules Moldau cannot run. Conditions are then not checked, and fields that a rule encrypts are written in plaintext."},
-			{Name: "moldau.console.read-only", Kind: service.Truth, Default: "false", Doc: "Reject all changes made through this console."},
+			{Name: serde.IgnoreRulesProperty, Kind: service.Bool, Default: "false", Doc: "Whether to write with schemas whose data contract rules Moldau cannot run. Conditions are then not checked, and fields that a rule encrypts are written in plaintext."},
+			{Name: "moldau.console.read-only", Kind: service.Bool, Default: "false", Doc: "Reject all changes made through this console."},
 			{Name: "moldau.console.masks", Kind: service.List, Doc: "Parts of records to mask, each as topic:value.path, topic:key or topic:header.name. A topic name that ends in * is a prefix."},
 			{Name: "moldau.console.masks.except", Kind: service.List, Doc: "Users who see unmasked records after signing in."},
 			{Name: "moldau.console.protobuf.descriptors", Kind: service.List, Doc: "Protobuf descriptor sets for records without a schema ID, as written by protoc --include_imports --descriptor_set_out."},
@@ -110,7 +110,7 @@ func run(ctx context.Context, h *service.Host) error {
 	if err != nil {
 		return err
 	}
-	asks := api.Config{Clusters: clusters, Clock: h.Clock, ReadOnly: h.Settings.Truth("moldau.console.read-only"), Masks: masks, Unmasked: h.Settings.List("moldau.console.masks.except"), SearchRate: int64(h.Settings.Number("moldau.console.search.rate"))}
+	asks := api.Config{Clusters: clusters, Clock: h.Clock, ReadOnly: h.Settings.Bool("moldau.console.read-only"), Masks: masks, Unmasked: h.Settings.List("moldau.console.masks.except"), SearchRate: int64(h.Settings.Number("moldau.console.search.rate"))}
 	if signIn != nil {
 		asks.SignedIn = signIn.SignedIn
 		h.Welcome(signIn)

@@ -45,7 +45,7 @@ func attachServices(h *service.Host, c *api.Cluster) error {
 		return nil
 	}
 	client := httpclient.Over(schemaTransport{registry}, serviceTimeout)
-	codecs, err := serde.NewRegistry(serde.Config{URL: "http://registry", HTTP: client, IgnoreRules: h.Settings.Truth(serde.IgnoreRulesProperty)}) // the transport replaces the address
+	codecs, err := serde.NewRegistry(serde.Config{URL: "http://registry", HTTP: client, IgnoreRules: h.Settings.Bool(serde.IgnoreRulesProperty)}) // the transport replaces the address
 	if err != nil {
 		return err
 	}

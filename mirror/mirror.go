@@ -46,7 +46,7 @@ func requiredACLs(set *service.Settings) []acl.Rule {
 	for _, op := range []acl.Operation{acl.Create, acl.Read, acl.Write, acl.Alter, acl.AlterConfigs} {
 		rules = append(rules, service.Right(op, acl.Topic, "*"))
 	}
-	if set.Truth("sync.acls") {
+	if set.Bool("sync.acls") {
 		rules = append(rules, service.Right(acl.Alter, acl.Cluster, acl.ClusterName))
 	}
 	return rules

@@ -54,17 +54,17 @@ func settings() []service.Setting {
 		{Name: "kafkastore.timeout.ms", Kind: service.Millis, Default: "10000", Doc: "Timeout for a write to the schemas topic."},
 		{Name: "kafkastore.init.timeout.ms", Kind: service.Millis, Default: "60000", Doc: "How long to wait for the cluster at startup."},
 		{Name: "schema.registry.group.id", Default: "schema-registry", Doc: "Group in which the instances elect their leader."},
-		{Name: "leader.eligibility", Kind: service.Truth, Default: "true", Doc: "Whether this instance can be elected leader."},
-		{Name: "master.eligibility", Kind: service.Truth, Default: "true", Doc: "Older name of leader.eligibility. The instance is not eligible if either is false."},
+		{Name: "leader.eligibility", Kind: service.Bool, Default: "true", Doc: "Whether this instance can be elected leader."},
+		{Name: "master.eligibility", Kind: service.Bool, Default: "true", Doc: "Older name of leader.eligibility. The instance is not eligible if either is false."},
 		{Name: "kafkagroup.session.timeout.ms", Kind: service.Millis, Default: "10000", Doc: "Time without heartbeats after which the group removes an instance and, if necessary, elects a new leader."},
 		{Name: "kafkagroup.heartbeat.interval.ms", Kind: service.Millis, Default: "3000", Doc: "Interval between heartbeats to the group coordinator."},
 		{Name: "schema.compatibility.level", Default: "backward", OneOf: levels(), Doc: "Default compatibility level."},
 		{Name: "avro.compatibility.level", OneOf: levels(), Doc: "Older name of schema.compatibility.level. It takes precedence if both are set."},
-		{Name: "schema.validate.new.schemas", Kind: service.Truth, Default: "true",
+		{Name: "schema.validate.new.schemas", Kind: service.Bool, Default: "true",
 			Doc: "Whether to reject new schemas with errors that older registries accept, such as Avro defaults of the wrong type. Applies unless validateNewSchemas is configured."},
 		{Name: encoderSecret, Doc: "Confluent's secret for encrypted metadata. Moldau does not support encrypted metadata and does not start if this is set."},
-		{Name: "schema.validate.fields", Kind: service.Truth, Default: "false", Doc: "Whether to reject fields with names that the schema's metadata reserves. Applies unless validateFields is configured."},
-		{Name: "mode.mutability", Kind: service.Truth, Default: "true", Doc: "Whether the mode can be changed."},
+		{Name: "schema.validate.fields", Kind: service.Bool, Default: "false", Doc: "Whether to reject fields with names that the schema's metadata reserves. Applies unless validateFields is configured."},
+		{Name: "mode.mutability", Kind: service.Bool, Default: "true", Doc: "Whether the mode can be changed."},
 		{Name: "inter.instance.protocol", OneOf: []string{"http", "https"}, Doc: "Protocol of the listener that other instances use. The default is that of the first listener."},
 		{Name: "schema.registry.inter.instance.protocol", OneOf: []string{"", "http", "https"}, Doc: "Older name of inter.instance.protocol."},
 		{Name: "inter.instance.listener.name", Doc: "Name of the listener that other instances use."},
@@ -95,8 +95,8 @@ func defaults(set *service.Settings) (store.Defaults, error) {
 	}
 	level := cmp.Or(set.Text("avro.compatibility.level"), set.Text("schema.compatibility.level"))
 	return store.Defaults{
-		Compatibility: strings.ToUpper(level), Mutable: set.Truth("mode.mutability"), ValidateFields: set.Truth("schema.validate.fields"),
-		Lenient: !set.Truth("schema.validate.new.schemas"),
+		Compatibility: strings.ToUpper(level), Mutable: set.Bool("mode.mutability"), ValidateFields: set.Bool("schema.validate.fields"),
+		Lenient: !set.Bool("schema.validate.new.schemas"),
 	}, nil
 }
 
@@ -201,7 +201,7 @@ func (r *registry) load(ctx context.Context) error {
 
 // join joins the group that elects the leader.
 func (r *registry) join(ctx context.Context, all *sync.WaitGroup, group string) error {
-	self, err := identityOf(r.host.URL, r.host.Settings.Truth("leader.eligibility") && r.host.Settings.Truth("master.eligibility"))
+	self, err := identityOf(r.host.URL, r.host.Settings.Bool("leader.eligibility") && r.host.Settings.Bool("master.eligibility"))
 	if err != nil {
 		return err
 	}

@@ -22,13 +22,13 @@ const managedUserPrefix = "moldau-rest"
 func sharesPermissions(s *service.Settings) bool {
 	anonymous := s.Given("authentication.method") && strings.EqualFold(s.Text("authentication.method"), "NONE")
 	passwordFile := s.Text("moldau.http.password.file")+s.Text("authentication.realm") != ""
-	return anonymous || passwordFile && !s.Truth("moldau.http.password.acls")
+	return anonymous || passwordFile && !s.Bool("moldau.http.password.acls")
 }
 
 // requiredACLs returns the ACLs of the proxy's own user. That user gets access to data only if the proxy
 // evaluates the ACLs for callers whom the cluster cannot authenticate.
 func requiredACLs(s *service.Settings) []acl.Rule {
-	authorizes := strings.EqualFold(s.Text("authentication.method"), "CERTIFICATE") || s.Truth("moldau.http.password.acls") ||
+	authorizes := strings.EqualFold(s.Text("authentication.method"), "CERTIFICATE") || s.Bool("moldau.http.password.acls") ||
 		s.Given("sasl.oauthbearer.expected.issuer") || s.Given("sasl.oauthbearer.jwks.endpoint.url")
 	if authorizes && !sharesPermissions(s) {
 		return []acl.Rule{

@@ -63,8 +63,8 @@ func newRegistry(h *service.Host, client *kgo.Client) (*formats.Registry, error)
 		failover.instances = append(failover.instances, instance)
 	}
 	return formats.NewRegistry(formats.Config{
-		Clock: h.Clock, HTTP: httpclient.Over(failover, registryTimeout), CheckSubject: s.Truth("moldau.rest.subject.check"),
-		IgnoreRules: s.Truth(serde.IgnoreRulesProperty),
+		Clock: h.Clock, HTTP: httpclient.Over(failover, registryTimeout), CheckSubject: s.Bool("moldau.rest.subject.check"),
+		IgnoreRules: s.Bool(serde.IgnoreRulesProperty),
 		SharedLogin: config.Authorization != "" || s.Given("schema.registry.ssl.keystore.location") || strings.Contains(strings.Join(addresses, ""), "@"),
 		KeyStrategy: strategyOf(s.Text("key.subject.name.strategy")), ValueStrategy: strategyOf(s.Text("value.subject.name.strategy")),
 	})

@@ -80,15 +80,15 @@ func newRoutes(h *service.Host, cluster *clusterWatch, consumers *consumer.Manag
 		Clock: h.Clock, Compressor: compressor, Written: counters.produced, Failed: counters.failed,
 		RecordBytesMax: int(s.Number("producer.max.request.size")), DeliveryTimeout: s.Millis("producer.delivery.timeout.ms"),
 	})
-	normalize := s.Truth("moldau.rest.json.keys.normalize")
+	normalize := s.Bool("moldau.rest.json.keys.normalize")
 	encoder := &formats.Encoder{
 		NormalizeKeys: func() bool { return normalize && cluster.atLevel4.Load() },
-		CheckDecimals: s.Truth("moldau.rest.decimal.check"),
+		CheckDecimals: s.Bool("moldau.rest.decimal.check"),
 	}
 	v2 := &apiv2.API{
 		Producer: writer, Registry: registry, Encoder: encoder, Consumers: consumers, Peers: others, Entropy: h.Entropy, PollBytesMax: s.Number("consumer.request.max.bytes"),
 		Defaults: consumer.Options{
-			Reset: s.Text("consumer.auto.offset.reset"), AutoCommit: s.Truth("consumer.enable.auto.commit"),
+			Reset: s.Text("consumer.auto.offset.reset"), AutoCommit: s.Bool("consumer.enable.auto.commit"),
 			MinBytes: s.Number("fetch.min.bytes"), Timeout: s.Millis("consumer.request.timeout.ms"),
 		},
 	}
@@ -96,10 +96,10 @@ func newRoutes(h *service.Host, cluster *clusterWatch, consumers *consumer.Manag
 		Producer: writer, Registry: registry, Encoder: encoder, ClusterID: cluster.id,
 		Authority: s.Text("confluent.resource.name.authority"), BatchEntriesMax: int(s.Number("api.v3.produce.batch.maximum.entries")),
 	}
-	if s.Truth("api.v2.enable") {
+	if s.Bool("api.v2.enable") {
 		routes = v2.Routes()
 	}
-	if s.Truth("api.v3.enable") {
+	if s.Bool("api.v3.enable") {
 		routes = append(routes, v3.Routes()...)
 	}
 	return routes, checkEndpoints(s, append(v2.Routes(), v3.Routes()...))

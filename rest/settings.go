@@ -31,8 +31,8 @@ func settings() []service.Setting {
 	sources := []string{"URL", "USER_INFO"}
 	all := []service.Setting{
 		{Name: "advertised.listeners", Kind: service.List, Doc: "URL that starts base_uri and the links in responses. The default is host.name, or the Host header of the request."},
-		{Name: "api.v2.enable", Kind: service.Truth, Default: "true", Doc: "Whether to serve the v2 API."},
-		{Name: "api.v3.enable", Kind: service.Truth, Default: "true", Doc: "Whether to serve the v3 API."},
+		{Name: "api.v2.enable", Kind: service.Bool, Default: "true", Doc: "Whether to serve the v2 API."},
+		{Name: "api.v3.enable", Kind: service.Bool, Default: "true", Doc: "Whether to serve the v3 API."},
 		{Name: "api.endpoints.allowlist", Kind: service.List, Doc: "Endpoints to serve, such as api.v3.topics.list or api.v3.produce.*. The default is all endpoints."},
 		{Name: "api.endpoints.blocklist", Kind: service.List, Doc: "Endpoints not to serve."},
 		{Name: "api.v3.produce.batch.maximum.entries", Kind: service.Number, Default: "10", Doc: "Maximum number of entries in a request to records:batch."},
@@ -45,10 +45,10 @@ func settings() []service.Setting {
 		{Name: "basic.auth.credentials.source", Default: "URL", OneOf: sources, Doc: "Alias of schema.registry.basic.auth.credentials.source."},
 		{Name: "key.subject.name.strategy", Default: strategies[0], OneOf: strategies, Doc: "Default subject name strategy for keys."},
 		{Name: "value.subject.name.strategy", Default: strategies[0], OneOf: strategies, Doc: "Default subject name strategy for values."},
-		{Name: serde.IgnoreRulesProperty, Kind: service.Truth, Default: "false", Doc: "Whether to write with schemas whose data contract rules Moldau cannot run. Conditions are then not checked, and fields that a rule encrypts are written in plaintext."},
-		{Name: "moldau.rest.subject.check", Kind: service.Truth, Default: "true", Doc: "Whether a schema ID in a produce request must be registered under the record's subject."},
-		{Name: "moldau.rest.decimal.check", Kind: service.Truth, Default: "true", Doc: "Whether to reject an Avro decimal that has more digits than its precision."},
-		{Name: "moldau.rest.json.keys.normalize", Kind: service.Truth, Default: "true", Doc: "Whether equal JSON keys get equal bytes, as in Confluent's proxy. On a Moldau cluster, this starts with cluster level 4. With false, keys keep their escapes and digits, as in version 0.4."},
+		{Name: serde.IgnoreRulesProperty, Kind: service.Bool, Default: "false", Doc: "Whether to write with schemas whose data contract rules Moldau cannot run. Conditions are then not checked, and fields that a rule encrypts are written in plaintext."},
+		{Name: "moldau.rest.subject.check", Kind: service.Bool, Default: "true", Doc: "Whether a schema ID in a produce request must be registered under the record's subject."},
+		{Name: "moldau.rest.decimal.check", Kind: service.Bool, Default: "true", Doc: "Whether to reject an Avro decimal that has more digits than its precision."},
+		{Name: "moldau.rest.json.keys.normalize", Kind: service.Bool, Default: "true", Doc: "Whether equal JSON keys get equal bytes, as in Confluent's proxy. On a Moldau cluster, this starts with cluster level 4. With false, keys keep their escapes and digits, as in version 0.4."},
 
 		{Name: "producer.compression.type", Default: "none", OneOf: []string{"none", "gzip", "snappy", "lz4", "zstd"}, Doc: "Compression of the batches."},
 		{Name: "producer.max.request.size", Kind: service.Number, Default: "1048576", Doc: "Maximum size of a record in bytes."},
@@ -61,7 +61,7 @@ func settings() []service.Setting {
 		{Name: "consumer.session.timeout.ms", Kind: service.Millis, Default: "45000", Doc: "Time after which a group reassigns the partitions of a proxy that has crashed."},
 		{Name: "consumer.max.poll.interval.ms", Kind: service.Millis, Default: "300000", Doc: "How long a rebalance waits for an instance with manual commits to commit or to poll again."},
 		{Name: "consumer.auto.offset.reset", Default: "latest", OneOf: []string{"earliest", "latest", "none"}, Doc: "Default auto.offset.reset of an instance."},
-		{Name: "consumer.enable.auto.commit", Kind: service.Truth, Default: "true", Doc: "Default auto.commit.enable of an instance."},
+		{Name: "consumer.enable.auto.commit", Kind: service.Bool, Default: "true", Doc: "Default auto.commit.enable of an instance."},
 		{Name: "consumer.auto.commit.interval.ms", Kind: service.Millis, Default: "5000", Doc: "Minimum time between the automatic commits at the start of polls."},
 		{Name: "consumer.isolation.level", Default: "read_uncommitted", OneOf: []string{"read_uncommitted", "read_committed"}, Doc: "Isolation level of all instances."},
 

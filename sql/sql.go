@@ -55,7 +55,7 @@ func requiredACLs(set *service.Settings) (rules []acl.Rule) {
 	rules = append(rules, service.Right(acl.All, acl.Topic, engine.LogTopic(setting.Of(set))))
 	anonymous := set.Given("authentication.method") && strings.EqualFold(set.Text("authentication.method"), "NONE")
 	passwordFile := slices.ContainsFunc([]string{"moldau.http.password.file", "authentication.realm"}, set.Given)
-	if anonymous || passwordFile && !set.Truth("moldau.http.password.acls") {
+	if anonymous || passwordFile && !set.Bool("moldau.http.password.acls") {
 		return rules
 	}
 	for _, op := range []acl.Operation{acl.Read, acl.Write, acl.DescribeConfigs} {

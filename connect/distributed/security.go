@@ -23,7 +23,7 @@ func securitySettings() []service.Setting {
 		{Name: "rest.advertised.listener", OneOf: []string{"http", "https"}, Doc: "Protocol of the listener that other workers use. The default is that of the first listener."},
 		{Name: "admin.listeners", Kind: service.Unsupported, Doc: "only the empty value is supported, which disables the /admin routes"},
 		{Name: "config.providers", Kind: service.List, Doc: "Configuration providers that connectors and this file may use. If this is not set, connectors may use file, dir and env."},
-		{Name: "connector.host.identity.enable", Kind: service.Truth, Default: "false",
+		{Name: "connector.host.identity.enable", Kind: service.Bool, Default: "false",
 			Doc: "Whether connectors may use the worker's own cloud identity with MongoDB and with endpoints outside Azure and Google Cloud, and MongoDB and Redis connectors may connect to a metadata address."},
 		{Name: worker.OverridePolicy, Default: "All", OneOf: names, Doc: "Which client properties a connector may override: All, None, Principal or Allowlist."},
 		{Name: worker.OverrideAllowlist, Doc: "Client properties that a connector may override with the policy Allowlist."},
@@ -44,7 +44,7 @@ func overridePolicy(set *service.Settings) map[string]string {
 // Secrets returns the resolver for references in connector configurations.
 func Secrets(h *service.Host) *worker.Secrets {
 	s := &worker.Secrets{ReadFile: h.ReadFile, Getenv: os.LookupEnv, Paths: h.Settings.List("config.providers.allowed.paths")}
-	s.HostIdentity = h.Settings.Truth("connector.host.identity.enable")
+	s.HostIdentity = h.Settings.Bool("connector.host.identity.enable")
 	s.Declared = h.Settings.Providers(s.ReadAllowed, os.LookupEnv)
 	return s
 }

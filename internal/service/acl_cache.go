@@ -45,7 +45,7 @@ type aclCache struct {
 }
 
 func newACLCache(h *Host) (*aclCache, error) {
-	b := &aclCache{host: h, allowIfNoACL: h.Settings.Truth("allow.everyone.if.no.acl.found"), ids: map[[16]byte]string{}}
+	b := &aclCache{host: h, allowIfNoACL: h.Settings.Bool("allow.everyone.if.no.acl.found"), ids: map[[16]byte]string{}}
 	b.own = sync.OnceValues(func() (*kgo.Client, error) { return h.Client(kgo.RetryTimeout(callerTimeout), kgo.RequestRetries(2)) })
 	for name := range strings.SplitSeq(h.Settings.Text("super.users"), ";") {
 		if name = strings.TrimSpace(name); name == "" {

@@ -35,10 +35,10 @@ func newCallers(h *Host) (c *callers, err error) {
 	if c.passwords, err = newPasswordFile(h); err != nil {
 		return nil, err
 	}
-	if c.passwords == nil && s.Truth("moldau.http.password.acls") {
+	if c.passwords == nil && s.Bool("moldau.http.password.acls") {
 		return nil, errors.New("moldau.http.password.acls requires a password file: set moldau.http.password.file")
 	}
-	if c.passwordRules = c.rules; c.passwords != nil && !s.Truth("moldau.http.password.acls") {
+	if c.passwordRules = c.rules; c.passwords != nil && !s.Bool("moldau.http.password.acls") {
 		c.passwordRules = &aclCache{host: h, allowAll: true, own: c.rules.own, ids: map[[16]byte]string{}}
 	}
 	if err := c.configureTokens(); err != nil {

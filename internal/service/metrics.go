@@ -45,7 +45,7 @@ func newMetrics(f *httpServer, registry *prometheus.Registry, tokens scrapetoken
 // auth returns the simplest way to scrape all metrics.
 func (m *metrics) auth() healthapi.ScrapeAuth {
 	switch callers := m.server.callers; {
-	case m.server.host.Settings.Truth("moldau.http.metrics.public"):
+	case m.server.host.Settings.Bool("moldau.http.metrics.public"):
 		return healthapi.ScrapeOpen
 	case m.tokens.Path != "":
 		return healthapi.ScrapeToken

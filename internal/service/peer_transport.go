@@ -16,7 +16,7 @@ import (
 // credentials. If callers authenticate with certificates, a forwarded request also names its
 // original caller. The proxy variables in the environment do not apply.
 func (h *Host) Among(t *http.Transport) http.RoundTripper {
-	tlsFor := h.tlsFor(h.Settings.Truth("moldau.http.trust.system"))
+	tlsFor := h.tlsFor(h.Settings.Bool("moldau.http.trust.system"))
 	client := httpclient.New(httpclient.Options{Base: t, Dial: h.Dial, Direct: true, TLSFor: tlsFor})
 	return forwardingTransport{client.Transport}
 }

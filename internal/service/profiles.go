@@ -27,7 +27,7 @@ type Profiler interface {
 // profilingSettings returns the settings that the program reads to create Edges.Profiler.
 func profilingSettings() []Setting {
 	return []Setting{
-		{Name: "moldau.profiling.enable", Kind: Truth, Default: "false", Doc: "Whether to keep the CPU and allocation profiles of the last hour for the console. A service that a node starts inherits this and the following properties."},
+		{Name: "moldau.profiling.enable", Kind: Bool, Default: "false", Doc: "Whether to keep the CPU and allocation profiles of the last hour for the console. A service that a node starts inherits this and the following properties."},
 		{Name: "moldau.pyroscope.url", Doc: "URL of a Pyroscope server to push profiles to."},
 		{Name: "moldau.pyroscope.tenant", Doc: "Tenant of the pushed profiles."},
 		{Name: "moldau.pyroscope.user", Doc: "User for basic authentication with Pyroscope."},

@@ -11,10 +11,10 @@ import (
 func responseHeaders(s *Settings) (http.Header, error) {
 	const setting = "response.http.headers.config"
 	headers := http.Header{}
-	if s.Truth("hsts.header.enable") {
+	if s.Bool("hsts.header.enable") {
 		headers.Set("Strict-Transport-Security", "max-age=31536000; includeSubDomains")
 	}
-	if s.Truth("nosniff.prevention.enable") {
+	if s.Bool("nosniff.prevention.enable") {
 		headers.Set("X-Content-Type-Options", "nosniff")
 	}
 	if s.Text(setting) == "" {

@@ -21,7 +21,7 @@ type Kind int
 const (
 	Text    Kind = iota
 	Number       // an integer
-	Truth        // true or false
+	Bool         // true or false
 	List         // a comma-separated list
 	Millis       // a duration in milliseconds
 	Ignored      // accepted for compatibility with the replaced system, but has no effect
@@ -49,7 +49,7 @@ func commonSettings() []Setting {
 		{Name: "authentication.method", Default: "NONE", OneOf: []string{"NONE", "BASIC", "BEARER", "CERTIFICATE"},
 			Doc: "How callers authenticate: NONE, BASIC (a user of the cluster or of a password file), BEARER (a token) or CERTIFICATE (a TLS client certificate). Passwords and tokens are forwarded to the cluster."},
 		{Name: "super.users", Doc: "Users with all permissions, as User:name;User:name. Applies when the service evaluates the cluster's ACLs itself, which it does for certificates and for tokens that it validates."},
-		{Name: "allow.everyone.if.no.acl.found", Kind: Truth, Default: "false", Doc: "Whether to allow access to resources without ACLs when the service evaluates the ACLs itself. Use the same value as the brokers."},
+		{Name: "allow.everyone.if.no.acl.found", Kind: Bool, Default: "false", Doc: "Whether to allow access to resources without ACLs when the service evaluates the ACLs itself. Use the same value as the brokers."},
 		{Name: "access.control.allow.origin", Kind: List, Doc: "Origins that may send cross-origin requests, as https://host:port. * allows all origins."},
 		{Name: "access.control.allow.methods", Kind: List, Default: "GET,POST,PUT,DELETE,HEAD", Doc: "HTTP methods allowed in cross-origin requests."},
 		{Name: "moldau.http.hosts", Kind: List, Doc: "Additional host names that browsers may use for this service. localhost, IP addresses and the host's own name are always allowed."},
@@ -62,16 +62,16 @@ func commonSettings() []Setting {
 		{Name: "authentication.roles", Kind: List, Default: "*", Doc: "Roles in the password file that may use the service. * admits all users."},
 		{Name: jaasSetting, Doc: "JAAS file with a PropertyFileLoginModule. The default is the Java option of this name in KAFKA_OPTS or, for the registry, SCHEMA_REGISTRY_OPTS."},
 		{Name: "moldau.http.password.file", Doc: "File with the users for BASIC, one per line as name: password,role,role. If it is empty, the cluster verifies the passwords."},
-		{Name: "moldau.http.password.acls", Kind: Truth, Default: "false", Doc: "Whether the cluster's ACLs apply to the users of the password file. Otherwise these users have the service's permissions."},
-		{Name: "moldau.http.metrics.public", Kind: Truth, Default: "false", Doc: "Whether unauthenticated scrapes receive the metrics that name groups, topics and connectors, although other requests require authentication."},
+		{Name: "moldau.http.password.acls", Kind: Bool, Default: "false", Doc: "Whether the cluster's ACLs apply to the users of the password file. Otherwise these users have the service's permissions."},
+		{Name: "moldau.http.metrics.public", Kind: Bool, Default: "false", Doc: "Whether unauthenticated scrapes receive the metrics that name groups, topics and connectors, although other requests require authentication."},
 		{Name: "moldau.http.metrics.token.file", Doc: "File with the bearer tokens that may read all metrics, one per line. A service that a node starts uses the node's file by default."},
-		{Name: "moldau.http.trust.system", Kind: Truth, Default: "false", Doc: "Whether to accept certificates of other services from the system's certificate authorities, although a truststore is set."},
+		{Name: "moldau.http.trust.system", Kind: Bool, Default: "false", Doc: "Whether to accept certificates of other services from the system's certificate authorities, although a truststore is set."},
 		{Name: "moldau.audit.file", Doc: "File for the audit log of changes and denied requests. A service that a node starts writes to the node's audit log by default."},
 		{Name: "access.control.allow.headers", Kind: List, Default: "Accept,Authorization,Content-Type", Doc: "Request headers allowed in cross-origin requests."},
 		{Name: "access.control.skip.options", Kind: Ignored},
 		{Name: "response.http.headers.config", Doc: "Headers for all responses, as a comma-separated list of set NAME: VALUE or add NAME: VALUE."},
-		{Name: "hsts.header.enable", Kind: Truth, Default: "false", Doc: "Whether responses have the header Strict-Transport-Security."},
-		{Name: "nosniff.prevention.enable", Kind: Truth, Default: "false", Doc: "Whether responses have the header X-Content-Type-Options: nosniff."},
+		{Name: "hsts.header.enable", Kind: Bool, Default: "false", Doc: "Whether responses have the header Strict-Transport-Security."},
+		{Name: "nosniff.prevention.enable", Kind: Bool, Default: "false", Doc: "Whether responses have the header X-Content-Type-Options: nosniff."},
 	}, slices.Concat(profilingSettings(), unsupportedSettings())...)
 }
 
@@ -187,8 +187,8 @@ func (row *Setting) check(value string) error {
 		if n, err := strconv.ParseInt(value, 10, 64); err != nil || row.Kind == Millis && n < 0 {
 			want = "a whole number"
 		}
-	case Truth:
-		if _, ok := truth(value); !ok {
+	case Bool:
+		if _, ok := parseBool(value); !ok {
 			want = "true or false"
 		}
 	case Text:
@@ -212,7 +212,7 @@ func (row *Setting) check(value string) error {
 	return fmt.Errorf("invalid value %q for setting %s: want %s", value, row.Name, want)
 }
 
-func truth(value string) (is, ok bool) {
+func parseBool(value string) (is, ok bool) {
 	return strings.EqualFold(value, "true"), strings.EqualFold(value, "true") || strings.EqualFold(value, "false")
 }
 
@@ -237,8 +237,11 @@ func (s *Settings) Number(name string) int64 {
 	return n
 }
 
-// Truth returns the value of a Truth (boolean) setting.
-func (s *Settings) Truth(name string) bool { is, _ := truth(s.text(name, Truth)); return is }
+// Bool returns the value of a Bool setting.
+func (s *Settings) Bool(name string) bool {
+	is, _ := parseBool(s.text(name, Bool))
+	return is
+}
 
 // Millis returns the value of a Millis setting.
 func (s *Settings) Millis(name string) time.Duration {

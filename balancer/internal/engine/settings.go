@@ -30,7 +30,7 @@ func Settings() []service.Setting {
 		{Name: "moldau.balancer.backoff.ms", Kind: service.Millis, Default: "600000", Doc: "Pause of automatic tasks after a task has failed or a user has stopped it."},
 		{Name: "moldau.balancer.load.window.ms", Kind: service.Millis, Default: "300000", Doc: "Network rates are averages over one to two times this period."},
 		{Name: "moldau.balancer.session.timeout.ms", Kind: service.Millis, Default: "10000", Doc: "Time after which another instance replaces a leader that does not respond."},
-		{Name: "self.healing.enabled", Kind: service.Truth, Default: "true", Doc: "False has the same effect as moldau.balancer.mode=propose."},
+		{Name: "self.healing.enabled", Kind: service.Bool, Default: "true", Doc: "False has the same effect as moldau.balancer.mode=propose."},
 		{Name: "broker.failure.self.healing.threshold.ms", Kind: service.Millis, Default: "1800000", Doc: "Time that a broker must be offline before its replicas are replaced."},
 		{Name: "disk.capacity.threshold", Default: "0.8", Doc: "Fraction of a disk that may be used."},
 		{Name: "topics.excluded.from.partition.movement", Doc: "Regular expression for the topics that never move."},
@@ -101,7 +101,7 @@ func parsePolicy(set *service.Settings, check func(name string, err error)) poli
 		return f
 	}
 	p := policy.Config{
-		ProposeOnly: strings.EqualFold(set.Text("moldau.balancer.mode"), "propose") || !set.Truth("self.healing.enabled"),
+		ProposeOnly: strings.EqualFold(set.Text("moldau.balancer.mode"), "propose") || !set.Bool("self.healing.enabled"),
 		Actions:     kinds("moldau.balancer.actions"), Exempt: kinds("moldau.balancer.windows.exempt"),
 		DeadAfter: set.Millis("broker.failure.self.healing.threshold.ms"), NewAfter: set.Millis("moldau.balancer.new.broker.delay.ms"),
 		RemovedFor: set.Millis("removal.history.retention.time.ms"), DemotedFor: set.Millis("demotion.history.retention.time.ms"),

@@ -38,13 +38,13 @@ func hanging(t *testing.T, before, change func(*world)) (w *world, release func(
 	close(applied)
 	<-ended
 	late := w.manager.late[w.dirs[1]]
-	if late == nil || !w.manager.Unmade() {
+	if late == nil || !w.manager.HasPending() {
 		t.Fatal("nothing waits for the directory that hangs")
 	}
 	return w, func() {
 		close(hold)
 		<-late.done
-		w.manager.MakeAgain()
+		w.manager.RetryPending()
 	}
 }
 
@@ -67,8 +67,8 @@ func TestCreatedAfterStall(t *testing.T) {
 			left = 0
 		}
 		release()
-		if n := w.dirs[1].Stats().Partitions; n != left || (w.manager.Find(kafka.TopicPartition{Topic: topicID(1)}) == nil) != deleted || w.manager.Unmade() {
-			t.Errorf("deleted %v: %d partitions are left, left to do %v", deleted, n, w.manager.Unmade())
+		if n := w.dirs[1].Stats().Partitions; n != left || (w.manager.Find(kafka.TopicPartition{Topic: topicID(1)}) == nil) != deleted || w.manager.HasPending() {
+			t.Errorf("deleted %v: %d partitions are left, left to do %v", deleted, n, w.manager.HasPending())
 		}
 		w.close()
 	}
@@ -83,7 +83,7 @@ func TestRemovedAfterStall(t *testing.T) {
 		t.Error("a replica is open where a deleted one is, or the one in the other directory is not")
 	}
 	release()
-	if n := w.dirs[1].Stats().Partitions; n != 1 || w.manager.Find(kafka.TopicPartition{Topic: topicID(2)}) == nil || w.manager.Unmade() {
-		t.Errorf("%d partitions are there, left to do %v", n, w.manager.Unmade())
+	if n := w.dirs[1].Stats().Partitions; n != 1 || w.manager.Find(kafka.TopicPartition{Topic: topicID(2)}) == nil || w.manager.HasPending() {
+		t.Errorf("%d partitions are there, left to do %v", n, w.manager.HasPending())
 	}
 }

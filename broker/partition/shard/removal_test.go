@@ -29,12 +29,12 @@ func TestRemovedOnceThereIsSpace(t *testing.T) {
 	}
 	space := faults.Add(faultfs.Rule{Ops: []faultfs.Op{faultfs.OpRename}, Pattern: "d/t-0", Err: vfs.ErrNoSpace})
 	w.remove(0)
-	if w.createNamed("t", 1, 0) != nil || !w.manager.Unmade() {
+	if w.createNamed("t", 1, 0) != nil || !w.manager.HasPending() {
 		t.Fatal("a replica was created over a deleted one, or no creation is pending")
 	}
 	space()
-	w.manager.MakeAgain()
-	if w.manager.Find(kafka.TopicPartition{Topic: topicID(1)}) == nil || w.manager.Unmade() || w.dir.Stats().Partitions != 1 {
+	w.manager.RetryPending()
+	if w.manager.Find(kafka.TopicPartition{Topic: topicID(1)}) == nil || w.manager.HasPending() || w.dir.Stats().Partitions != 1 {
 		t.Error("with space again the new one is not open, or the old one still there")
 	}
 }

@@ -11,9 +11,9 @@ import (
 // retried, because there may be no newer image to trigger their creation. Their number is limited
 // by the partitions in the image.
 
-// MakeAgain retries the removals and creations for the last image that failed because a disk was
+// RetryPending retries the removals and creations for the last image that failed because a disk was
 // full or stalled. Only Apply's goroutine may call it.
-func (m *Manager) MakeAgain() {
+func (m *Manager) RetryPending() {
 	clear(m.topics)
 	clear(m.settings)
 	m.finishLate()
@@ -36,8 +36,8 @@ func (m *Manager) MakeAgain() {
 	m.openAll(img, ids)
 }
 
-// Unmade reports whether MakeAgain has work to do. Only Apply's goroutine may call it.
-func (m *Manager) Unmade() bool { return len(m.uncreated)+len(m.removals)+len(m.late) > 0 }
+// HasPending reports whether RetryPending has work to do. Only Apply's goroutine may call it.
+func (m *Manager) HasPending() bool { return len(m.uncreated)+len(m.removals)+len(m.late) > 0 }
 
 // notCreated records that a replica could not be created yet, and emits an event the first time.
 func (m *Manager) notCreated(topic string, id kafka.TopicPartition, err error) {

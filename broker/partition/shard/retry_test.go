@@ -55,16 +55,16 @@ func TestCreatedOnceThereIsSpace(t *testing.T) {
 		w.apply(topic, part)
 	}
 	kept, deleted := kafka.TopicPartition{Topic: topicID(0)}, kafka.TopicPartition{Topic: topicID(1)}
-	w.manager.MakeAgain()
-	if w.manager.Find(kept) != nil || w.manager.Find(deleted) != nil || !w.manager.Unmade() {
+	w.manager.RetryPending()
+	if w.manager.Find(kept) != nil || w.manager.Find(deleted) != nil || !w.manager.HasPending() {
 		t.Fatal("a replica was opened on a full disk, or no creation is pending")
 	}
 	w.remove(1)
 	space()
-	w.manager.MakeAgain()
+	w.manager.RetryPending()
 	h := w.manager.Find(kept)
-	if h == nil || w.manager.Find(deleted) != nil || w.manager.Unmade() || w.dir.Stats().Partitions != 1 {
-		t.Fatalf("with space again: %v, %v of a deleted topic, left %v", h, w.manager.Find(deleted), w.manager.Unmade())
+	if h == nil || w.manager.Find(deleted) != nil || w.manager.HasPending() || w.dir.Stats().Partitions != 1 {
+		t.Fatalf("with space again: %v, %v of a deleted topic, left %v", h, w.manager.Find(deleted), w.manager.HasPending())
 	}
 	c := &collector{}
 	d := c.produce(t, h, 1, 0)

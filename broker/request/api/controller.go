@@ -86,8 +86,8 @@ func (h *ControllerHandler) recordHeartbeat(c *server.Conn, s session) {
 	c.State, h.conns[s] = s, c
 }
 
-// TakesTurn implements server.Handler.
-func (h *ControllerHandler) TakesTurn(int16) bool { return false }
+// LimitsConcurrency implements server.Handler.
+func (h *ControllerHandler) LimitsConcurrency(int16) bool { return false }
 
 // Serve implements server.Handler.
 func (h *ControllerHandler) Serve(req *server.Request) (server.Body, bool, error) {

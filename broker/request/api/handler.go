@@ -212,8 +212,8 @@ func (h *Handler) Serve(req *server.Request) (server.Body, bool, error) {
 	return rule.serve(h, req)
 }
 
-// TakesTurn implements server.Handler.
-func (h *Handler) TakesTurn(key int16) bool { return h.rules.turn(key) }
+// LimitsConcurrency implements server.Handler.
+func (h *Handler) LimitsConcurrency(key int16) bool { return h.rules.turn(key) }
 
 // decoded decodes a request and calls serve. If waits is true, the request waits for other clients,
 // so it leaves the gate immediately.

@@ -261,7 +261,7 @@ func (c *Conn) serveFrame(frame *buffer.Frame) error {
 	if err != nil {
 		return err
 	}
-	if c.Listener.handler.TakesTurn(req.Key) {
+	if c.Listener.handler.LimitsConcurrency(req.Key) {
 		if !c.srv.turns.take(c.closed, len(req.Body)) {
 			return transport.ErrClosed
 		}

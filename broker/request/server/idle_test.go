@@ -22,7 +22,7 @@ type large struct {
 }
 
 func (h large) Serve(*Request) (Body, bool, error) { return raw(make([]byte, h.bytes)), false, nil }
-func (h large) TakesTurn(key int16) bool           { return key == keyMetadata }
+func (h large) LimitsConcurrency(key int16) bool   { return key == keyMetadata }
 func (h large) Gone(*Conn)                         { close(h.gone) }
 
 // nopSniffer is a Sniffer that does nothing.

@@ -21,8 +21,8 @@ func (h *muted) Serve(r *Request) (Body, bool, error) {
 	h.served <- h.clk.Mono()
 	return raw("x"), false, nil
 }
-func (h *muted) TakesTurn(int16) bool { return false }
-func (h *muted) Gone(*Conn)           {}
+func (h *muted) LimitsConcurrency(int16) bool { return false }
+func (h *muted) Gone(*Conn)                   {}
 
 // A muted connection is not read until the mute expires or is lifted.
 func TestMute(t *testing.T) {

@@ -46,8 +46,8 @@ func (f *follower) Serve(r *Request) (Body, bool, error) {
 	return nil, true, nil
 }
 
-func (f *follower) TakesTurn(key int16) bool { return key == keyMetadata }
-func (f *follower) Gone(*Conn)               {}
+func (f *follower) LimitsConcurrency(key int16) bool { return key == keyMetadata }
+func (f *follower) Gone(*Conn)                       {}
 
 // followed returns a server and a follower's connection to it.
 func followed(t *testing.T) (*Server, *follower, transport.Conn) {

@@ -30,7 +30,7 @@ type Request struct {
 	times times
 }
 
-// EndTurn releases the request's turn (see Handler.TakesTurn), which Metadata and the describe
+// EndTurn releases the request's turn (see Handler.LimitsConcurrency), which Metadata and the describe
 // requests hold. A handler calls it before it blocks. It may be called more than once.
 func (r *Request) EndTurn() {
 	if r.turn {

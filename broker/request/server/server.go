@@ -23,10 +23,10 @@ type Handler interface {
 	// response is delivered through the request's Slot. Otherwise the server sends body, or nothing
 	// if body is nil. An error closes the connection.
 	Serve(req *Request) (body Body, later bool, err error)
-	// TakesTurn reports whether requests with this API key need a turn, which limits how many are
-	// computed concurrently. It should return true for requests that can have large responses and
-	// do not block while they are computed.
-	TakesTurn(key int16) bool
+	// LimitsConcurrency reports whether requests with this API key must wait for one of a limited
+	// number of turns. It should return true for requests that can have large responses and do not
+	// block while they are computed.
+	LimitsConcurrency(key int16) bool
 	// Gone is called once after the connection has closed.
 	Gone(c *Conn)
 }

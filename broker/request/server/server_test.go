@@ -51,8 +51,8 @@ func (e *echo) Serve(r *Request) (Body, bool, error) {
 	return body, false, nil
 }
 
-func (e *echo) TakesTurn(key int16) bool { return key == keyMetadata }
-func (e *echo) Gone(*Conn)               {}
+func (e *echo) LimitsConcurrency(key int16) bool { return key == keyMetadata }
+func (e *echo) Gone(*Conn)                       {}
 
 func frame(key, version int16, correlation int32, body string) []byte {
 	b := binary.BigEndian.AppendUint16(make([]byte, 4), uint16(key))

@@ -27,8 +27,8 @@ func (h timed) Serve(r *Request) (Body, bool, error) {
 	return raw("answer"), false, nil
 }
 
-func (timed) TakesTurn(key int16) bool { return key == keyMetadata }
-func (timed) Gone(*Conn)               {}
+func (timed) LimitsConcurrency(key int16) bool { return key == keyMetadata }
+func (timed) Gone(*Conn)                       {}
 
 // Each part of a request's time is counted in the right phase, and the phases add up to the total.
 func TestTimesOfRequests(t *testing.T) {

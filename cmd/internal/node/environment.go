@@ -69,7 +69,8 @@ func openEnvironment(ctx context.Context, cfg *config.Broker, logger *slog.Logge
 	e.config = broker.Config{
 		Settings: cfg, FS: osfs.New(), Network: network, Clock: sysclock.New(), Entropy: sysclock.Entropy{},
 		Events: e.events, Shards: runtime.GOMAXPROCS(0), OpenFiles: openFilesMax(), MemoryLimit: debug.SetMemoryLimit(-1),
-		Security: security, MasterKey: master, Notice: notice, Room: func(name string, begin func()) { profilelabel.Do(ctx, profilelabel.Subsystem, name, begin) }, Store: store,
+		Security: security, MasterKey: master, Notice: notice, Store: store,
+		WrapStart: func(name string, begin func()) { profilelabel.Do(ctx, profilelabel.Subsystem, name, begin) },
 	}
 	return e, nil
 }

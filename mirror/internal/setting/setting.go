@@ -26,7 +26,7 @@ func Table() []service.Setting {
 		{Name: "groups", Default: ".*", Doc: "Regular expression for the groups whose offsets to copy."},
 		{Name: "groups.exclude", Doc: "Regular expression for the groups whose offsets not to copy."},
 		{Name: "schemas.topic", Default: "_schemas", Doc: "Topic of the source's Schema Registry, which is copied even if topics does not match it. An empty value disables that."},
-		{Name: "sync.acls", Kind: service.Truth, Default: "true", Doc: "Whether to copy the ACLs of the copied topics, of groups and of transactional IDs."},
+		{Name: "sync.acls", Kind: service.Bool, Default: "true", Doc: "Whether to copy the ACLs of the copied topics, of groups and of transactional IDs."},
 		{Name: "sync.interval.ms", Kind: service.Millis, Default: "5000", Doc: "How often to copy new topics and partitions, configurations, group offsets and ACLs."},
 		{Name: "replication.factor", Kind: service.Number, Default: "-1", Doc: "Replication factor of new topics. -1 means the source's factor, limited to the target's number of brokers."},
 		{Name: "buffer.bytes", Kind: service.Number, Default: "134217728", Doc: "Approximate limit of the records in memory. A link with a long round trip needs about five times its bandwidth-delay product."},
@@ -71,8 +71,8 @@ func Of(set *service.Settings) (v Values, err error) {
 	topics, notTopics, schemas := match(mirroring.TopicMatcher, "topics"), match(mirroring.TopicMatcher, "topics.exclude"), set.Text("schemas.topic")
 	groups, notGroups := match(mirroring.Matcher, "groups"), match(mirroring.Matcher, "groups.exclude")
 	v = Values{
-		GroupPatterns: mirrorinfo.Groups{Include: set.Text("groups"), Exclude: set.Text("groups.exclude"), ACLs: set.Truth("sync.acls")},
-		Name:          set.Text("name"), ACLs: set.Truth("sync.acls"), Interval: duration("sync.interval.ms", 50),
+		GroupPatterns: mirrorinfo.Groups{Include: set.Text("groups"), Exclude: set.Text("groups.exclude"), ACLs: set.Bool("sync.acls")},
+		Name:          set.Text("name"), ACLs: set.Bool("sync.acls"), Interval: duration("sync.interval.ms", 50),
 		Topics:            regex.Any(topics, regex.Equal(schemas)).Except(notTopics),
 		Groups:            groups.Except(notGroups),
 		ReplicationFactor: int(number("replication.factor", -1, 32767)), BufferBytes: number("buffer.bytes", 1<<20, 1<<40), Connections: int(number("connections", 1, 64)),

@@ -98,7 +98,7 @@ func parseBatch(stmt Statement, at ast.Pos, failure error) (Statement, error) {
 // If the text of the statement starts with EXPLAIN, the query must not be run.
 func (s *Session) Query(ctx context.Context, stmt Statement) (*Query, error) {
 	node, ok := stmt.AST.(*ast.Query)
-	if !ok || node.Emit != ast.EmitNone || s.settings().Truth(setting.Strict) {
+	if !ok || node.Emit != ast.EmitNone || s.settings().Bool(setting.Strict) {
 		return s.StreamingQuery(ctx, stmt)
 	}
 	if s.Standard() && !s.IsStreaming(tokensOf(stmt.Text)) {

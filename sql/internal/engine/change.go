@@ -118,7 +118,7 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 func (e *Engine) authorizeDefinition(ctx context.Context, stmt ast.Statement) error {
 	switch stmt := stmt.(type) {
 	case *ast.CreateFunction:
-		if !e.settings.Truth(setting.FunctionsEnabled) {
+		if !e.settings.Bool(setting.FunctionsEnabled) {
 			return sqlerr.New(sqlerr.Unsupported, stmt, "CREATE FUNCTION is disabled by %s", setting.FunctionsEnabled)
 		}
 		return e.require(ctx, opWrite, functionResource+stmt.Name.Name)

@@ -117,7 +117,7 @@ func topicPattern(values setting.Values, name string) (*regexp.Regexp, error) {
 }
 
 func (e *Engine) newSchemaClient() *serde.Registry {
-	config := serde.Config{URL: upstream.Placeholder, HTTP: e.registry.Client(), IgnoreRules: e.settings.Truth(serde.IgnoreRulesProperty)}
+	config := serde.Config{URL: upstream.Placeholder, HTTP: e.registry.Client(), IgnoreRules: e.settings.Bool(serde.IgnoreRulesProperty)}
 	r, _ := serde.NewRegistry(config) // the configuration is constant and valid
 	return r
 }

@@ -30,7 +30,7 @@ import (
 
 // authorizeInsert returns an error unless the caller may write rows to a source.
 func (e *Engine) authorizeInsert(ctx context.Context, s *catalog.Source) error {
-	if !e.settings.Truth(setting.InsertEnabled) {
+	if !e.settings.Bool(setting.InsertEnabled) {
 		return sqlerr.New(sqlerr.Unsupported, nil, "inserting values is disabled by %s", setting.InsertEnabled)
 	}
 	return e.requireWritable(ctx, opWrite, s.Topic)
@@ -129,7 +129,7 @@ func (s *Session) Inserter(ctx context.Context, target string) (in *Inserter, er
 	in.keys, in.columns = len(keys), slices.Concat(keys, in.source.Schema.With(types.RoleValue), types.Schema{{Name: "ROWTIME", Type: types.BigInt}})
 	registry := format.Remote(e.life, e.schemas)
 	var errs [3]error
-	exact := s.settings().Truth(setting.ExactIntegers) && !s.settings().Truth(setting.Strict)
+	exact := s.settings().Bool(setting.ExactIntegers) && !s.settings().Bool(setting.Strict)
 	in.decoder, errs[0] = format.Target{Spec: format.Spec{Name: format.JSON}, Columns: in.columns, ExactIntegers: exact}.NewDecoder(nil)
 	in.key, errs[1] = in.source.KeyTarget(registry).NewEncoder()
 	in.value, errs[2] = in.source.ValueTarget(registry).NewEncoder()

@@ -53,8 +53,8 @@ func LogTopic(settings setting.Values) string {
 // start creates the topic, and declares the stream in an empty catalog, if the settings request it.
 func (l *processingLog) start(ctx context.Context) error {
 	e := l.e
-	declare := e.settings.Truth(setting.LogStreamCreate)
-	if !declare && !e.settings.Truth(setting.LogTopicCreate) {
+	declare := e.settings.Bool(setting.LogStreamCreate)
+	if !declare && !e.settings.Bool(setting.LogTopicCreate) {
 		return nil
 	}
 	replicas, err := e.replicas(ctx)
@@ -126,7 +126,7 @@ func (l *processingLog) entry(query string, now int64, message string, p exec.Pr
 		kind, field = 2, "productionError"
 		delete(details, "cause")
 	}
-	if l.e.settings.Truth(setting.LogRows) && p.Kind != exec.Produce {
+	if l.e.settings.Bool(setting.LogRows) && p.Kind != exec.Produce {
 		details[recordField] = p.Value[:min(len(p.Value), problemBytesMax)] // as base64
 	}
 	value, _ := json.Marshal(map[string]any{"logger": "processing." + query, "level": "ERROR", "time": now, "message": map[string]any{"type": kind, field: details}}) // cannot fail

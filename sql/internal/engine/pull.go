@@ -171,7 +171,7 @@ func (p *pull) route(ctx context.Context, app *streams.App, place streams.Placem
 	if failed() && active != "" && active != p.e.url {
 		err = p.remote(ctx, active, partition, false)
 	}
-	if !failed() || !p.settings.Truth(setting.StandbyReads) {
+	if !failed() || !p.settings.Bool(setting.StandbyReads) {
 		return err
 	}
 	err = p.local(ctx, app, place, partition, true)

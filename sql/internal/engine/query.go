@@ -97,7 +97,7 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	q.global = len(node.GroupBy) == 0 && slices.ContainsFunc(node.Items, isAggregate)
 	q.Columns, q.Mode, q.scalable = q.plan.Columns, q.plan.Mode, q.isScalable()
 	switch {
-	case q.Mode != plan.Push && !e.settings.Truth(setting.PullEnabled):
+	case q.Mode != plan.Push && !e.settings.Bool(setting.PullEnabled):
 		return nil, sqlerr.New(sqlerr.Unsupported, node, "pull queries are disabled by %s", setting.PullEnabled).Suggest("add EMIT CHANGES")
 	case q.Mode == plan.PullTable:
 		q.ID = e.newID("query")
@@ -145,7 +145,7 @@ func (q *Query) topics() []string {
 // isScalable reports whether ksqlDB would run the query as a scalable push query. Such a query
 // filters and projects the new results of one persistent query.
 func (q *Query) isScalable() bool {
-	if q.plan.Mode != plan.Push || !q.settings.Truth(setting.PushV2) || strings.EqualFold(q.settings[setting.OffsetReset], "earliest") || len(q.plan.Sources) != 1 {
+	if q.plan.Mode != plan.Push || !q.settings.Bool(setting.PushV2) || strings.EqualFold(q.settings[setting.OffsetReset], "earliest") || len(q.plan.Sources) != 1 {
 		return false
 	}
 	simple := true
@@ -193,7 +193,7 @@ func (q *Query) Run(ctx context.Context, sink Sink) (End, error) {
 }
 
 // InlineWarnings reports whether the caller accepts warnings among the rows.
-func (q *Query) InlineWarnings() bool { return q.settings.Truth(setting.InlineWarnings) }
+func (q *Query) InlineWarnings() bool { return q.settings.Bool(setting.InlineWarnings) }
 
 // limiter stops a query after its LIMIT. A negative limit never stops it.
 type limiter struct {

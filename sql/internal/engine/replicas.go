@@ -31,7 +31,7 @@ func (e *Engine) raiseReplicas() (stop func()) {
 	}
 	commands := e.prefix + "_commands"
 	topics := []string{commands}
-	if e.settings.Truth(setting.LogStreamCreate) || e.settings.Truth(setting.LogTopicCreate) {
+	if e.settings.Bool(setting.LogStreamCreate) || e.settings.Bool(setting.LogTopicCreate) {
 		topics = append(topics, LogTopic(e.settings))
 	}
 	return replication.Start(e.life, replication.Config{

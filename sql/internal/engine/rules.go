@@ -24,7 +24,7 @@ func rulesOf(version int, settings setting.Values) exec.Rules {
 	if version < command.FourthRules {
 		return exec.Rules{}
 	}
-	watermarks := settings.Truth(setting.Watermarks) && !settings.Truth(setting.Strict)
+	watermarks := settings.Bool(setting.Watermarks) && !settings.Bool(setting.Strict)
 	return exec.Rules{
 		Watermarks: watermarks, Ordered: watermarks && version >= command.OrderedRules, IdleMs: max(1, settings.Number(setting.PartitionIdle)), Multisets: true, Origins: true,
 		Tombstones: version >= command.OrderedRules, Batches: watermarks && version >= command.FifthRules,
@@ -78,7 +78,7 @@ func checkQuery(q *plan.Query, running *deployment, version int, settings settin
 	switch {
 	case version >= command.OrderedRules:
 		return warnings, checkHazard(q, historyHazard(q, rules))
-	case settings.Truth(setting.Repartition):
+	case settings.Bool(setting.Repartition):
 		return nil, sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
 	case rulesOf(command.OrderedRules, settings).Watermarks && usesTime(q):
 		warnings = append(warnings, "the query has no watermarks, because the upgrade of the cluster is not finalized: after a backlog, records can be late")

@@ -91,8 +91,8 @@ func (s *Session) settings() setting.Values {
 // Parse parses a piece of a script with the session's current variables and settings.
 func (s *Session) Parse(p parser.Piece) (stmt Statement, err error) {
 	settings := s.settings()
-	options := parser.Options{Strict: settings.Truth(setting.Strict)}
-	if settings.Truth(setting.Substitution) {
+	options := parser.Options{Strict: settings.Bool(setting.Strict)}
+	if settings.Bool(setting.Substitution) {
 		options.Variables = s.variables
 	}
 	stmt.AST, stmt.Text, err = p.Parse(options)

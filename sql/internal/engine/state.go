@@ -62,7 +62,7 @@ func newState() *state {
 // env returns the context for a statement. rules is a value of command.Command.Rules.
 func (s *state) env(settings setting.Values, world plan.World, rules int) plan.Env {
 	return plan.Env{
-		Catalog: s.catalog, World: world, Functions: s.functions, Settings: settings, Strict: settings.Truth(setting.Strict), Sequence: s.next, Revision: revisionOf(rules),
+		Catalog: s.catalog, World: world, Functions: s.functions, Settings: settings, Strict: settings.Bool(setting.Strict), Sequence: s.next, Revision: revisionOf(rules),
 	}
 }
 

@@ -49,7 +49,7 @@ type Server struct {
 // Listen opens the configured listener. It returns a nil Server if the protocol is disabled.
 func Listen(h *service.Host, e *engine.Engine) (*Server, error) {
 	address := h.Settings.Text(setting.PostgresListener)
-	switch strict := h.Settings.Truth(setting.Strict); {
+	switch strict := h.Settings.Bool(setting.Strict); {
 	case strings.EqualFold(address, "none"), strict && address == "":
 		return nil, nil
 	case strict:

@@ -28,8 +28,8 @@ func Of(s *service.Settings) Values {
 			v[row.Name] = strconv.FormatInt(s.Number(row.Name), 10)
 		case service.Millis:
 			v[row.Name] = strconv.FormatInt(s.Millis(row.Name).Milliseconds(), 10)
-		case service.Truth:
-			v[row.Name] = strconv.FormatBool(s.Truth(row.Name))
+		case service.Bool:
+			v[row.Name] = strconv.FormatBool(s.Bool(row.Name))
 		case service.List:
 			v[row.Name] = strings.Join(s.List(row.Name), ",")
 		}
@@ -40,15 +40,15 @@ func Of(s *service.Settings) Values {
 	return v
 }
 
-// Truth returns the value of a boolean property.
-func (v Values) Truth(name string) bool { return strings.EqualFold(v[name], "true") }
+// Bool returns the value of a boolean property.
+func (v Values) Bool(name string) bool { return strings.EqualFold(v[name], "true") }
 
 // StandardRules is the value of Rules that selects PostgreSQL's rules.
 const StandardRules = "standard"
 
 // Standard reports whether the standard rules apply. Strict mode excludes them.
 func (v Values) Standard() bool {
-	return strings.EqualFold(v[Rules], StandardRules) && !v.Truth(Strict)
+	return strings.EqualFold(v[Rules], StandardRules) && !v.Bool(Strict)
 }
 
 // Number returns the value of an integer property.
@@ -139,7 +139,7 @@ func Check(server Values, name, value string) (effective bool, err error) {
 	switch {
 	case row.OneOf != nil && !slices.Contains(row.OneOf, strings.ToLower(value)):
 		return reject("invalid value %q for the property %s: must be %s", value, name, strings.Join(slices.DeleteFunc(slices.Clone(row.OneOf), func(s string) bool { return s == "" }), " or "))
-	case row.Kind == service.Truth && !strings.EqualFold(value, "true") && !strings.EqualFold(value, "false"):
+	case row.Kind == service.Bool && !strings.EqualFold(value, "true") && !strings.EqualFold(value, "false"):
 		return reject("invalid value %q for the property %s: must be true or false", value, name)
 	case (row.Kind == service.Number || row.Kind == service.Millis) && (notNumber != nil || n < 0):
 		return reject("invalid value %q for the property %s: must be a whole number", value, name)

@@ -33,7 +33,7 @@ func startProfiler(ctx context.Context, def *service.Definition, settings *servi
 	value := func(name string) string {
 		switch name {
 		case profiling.EnableProperty:
-			return fmt.Sprint(settings.Truth(name))
+			return fmt.Sprint(settings.Bool(name))
 		case profiling.TagsProperty:
 			return strings.Join(settings.List(name), ",")
 		}
