@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/audit"
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // auditLog collects a node's audit entries.
@@ -59,7 +59,7 @@ func startAudited(t *testing.T) (*node, *auditLog) {
 		t.Fatal(err)
 	}
 	notes := &auditLog{}
-	n := startSettings(t, memfs.New(), 7, broker.Tuning{}, settings, notes.add)
+	n := startSettings(t, memfs.New(), 7, tune.Params{}, settings, notes.add)
 	t.Cleanup(n.stop)
 	return n, notes
 }

@@ -46,6 +46,7 @@ import (
 	"github.com/moldau/moldau/internal/base/waits"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/tlsnet"
 	"github.com/moldau/moldau/net/transport"
@@ -91,8 +92,8 @@ type Config struct {
 	Schemas func(schemaapi.Broker) schemaapi.Resolver
 	// InitialUsers are created at startup if the cluster has no SCRAM users yet.
 	InitialUsers []InitialUser
-	// Tuning holds optional internal parameters. The zero value selects the defaults.
-	Tuning Tuning
+	// Tuning is reserved for Moldau's own tests and simulator. Its fields can change in any release.
+	Tuning tune.Params
 }
 
 // Broker is one node of a cluster. Create it with New and start it with Run.
@@ -225,7 +226,7 @@ func New(cfg Config) (*Broker, error) {
 		b.keys = seal.NewKeys(cfg.Entropy)
 	}
 	b.listenerGate.mistaken = b.onMistakenIdentity
-	b.kinds = append(coordinatorKinds(cfg.Settings, &cfg.Tuning, b.producersFencedBelow, b.fail), cfg.Tuning.Coordinators...)
+	b.kinds = coordinatorKinds(cfg.Settings, &cfg.Tuning, b.producersFencedBelow, b.fail)
 	b.access = access.New(access.Config{
 		Authorize: cfg.Settings.Authorize, SuperUsers: cfg.Settings.SuperUsers, AllowUnspoken: cfg.Settings.AllowUnspoken, Notice: cfg.Notice, Newest: b.imageIfAny,
 	})

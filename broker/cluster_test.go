@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/transport"
@@ -40,7 +41,7 @@ type cluster struct {
 	files vfs.FS
 	// clocks holds the clocks of nodes with a skewed wall time.
 	clocks map[int32]*wrongClock
-	tuning broker.Tuning
+	tuning tune.Params
 	store  object.Store // nil for none
 	// properties apply to every node.
 	properties []config.Property

@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // absence is a cluster with a compacted topic "t" whose tombstones and markers expire immediately.
@@ -26,7 +26,7 @@ func newAbsence(t *testing.T) *absence {
 		{Name: "controller.quorum.voters", Value: threeVoters}, {Name: "log.cleaner.backoff.ms", Value: "0"},
 		{Name: "offsets.topic.num.partitions", Value: "1"}, {Name: "transaction.state.log.num.partitions", Value: "1"},
 	}}
-	c.tuning = broker.Tuning{SegmentBytesMax: 1000}
+	c.tuning = tune.Params{SegmentBytesMax: 1000}
 	c.voters(c.own...)
 	c.createLedBy("t", []int32{3, 1, 2}, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "delete.retention.ms=0")
 	return c

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/batch"
@@ -16,6 +15,7 @@ import (
 	"github.com/moldau/moldau/disk/faultfs"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // A group that commits continuously grows __consumer_offsets to at most a few MB, although no
@@ -64,7 +64,7 @@ func TestCommittedOffsetsAreCompacted(t *testing.T) {
 func TestCompactionResumesAfterFullDisk(t *testing.T) {
 	fsys := faultfs.New(memfs.New(), sysclock.New())
 	heal := fsys.Add(faultfs.Rule{Ops: []faultfs.Op{faultfs.OpCreate}, Pattern: "*.cleaned", Err: vfs.ErrNoSpace})
-	n := startTuned(t, fsys, 7, broker.Tuning{SegmentBytesMax: 1000}, config.Property{Name: "log.cleaner.backoff.ms", Value: "0"})
+	n := startTuned(t, fsys, 7, tune.Params{SegmentBytesMax: 1000}, config.Property{Name: "log.cleaner.backoff.ms", Value: "0"})
 	defer n.stop()
 	c := n.client()
 	c.createTopic("t", 1, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0")

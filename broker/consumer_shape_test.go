@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
@@ -18,6 +17,7 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 const copySource = "cluster/topic/generation"
@@ -376,7 +376,7 @@ func TestMinBytesDoesNotDelayABacklog(t *testing.T) {
 	onVirtualClock(t, func(t *testing.T) {
 		w := newCluster(t)
 		defer w.stopAll()
-		w.tuning = broker.Tuning{SegmentBytesMax: 1000}
+		w.tuning = tune.Params{SegmentBytesMax: 1000}
 		n := w.begin(1, shareProperties(config.Property{Name: "log.retention.ms", Value: "-1"})...)
 		n.awaitReady()
 		c := n.queue()

@@ -13,12 +13,13 @@ import (
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/remote/backup/catalog"
 	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // coordinatorKinds returns the kinds of coordinators that a node with these settings runs. A
 // coordinator calls fail if the settings are invalid for it. fencedBelow returns
 // txn.Config.FencedBelow.
-func coordinatorKinds(set *config.Broker, tuning *Tuning, fencedBelow func() int64, fail func(error)) coord.Kinds {
+func coordinatorKinds(set *config.Broker, tuning *tune.Params, fencedBelow func() int64, fail func(error)) coord.Kinds {
 	return coord.Kinds{groupKind(set, tuning, fail), transactionKind(set, tuning, fencedBelow, fail), shareKind(&set.ShareCoordinator)}
 }
 
@@ -39,7 +40,7 @@ func shareKind(set *config.ShareCoordinator) *coord.Kind {
 }
 
 // transactionKind describes the transaction coordinators.
-func transactionKind(set *config.Broker, tuning *Tuning, fencedBelow func() int64, fail func(error)) *coord.Kind {
+func transactionKind(set *config.Broker, tuning *tune.Params, fencedBelow func() int64, fail func(error)) *coord.Kind {
 	// This topic does not inherit the node's moldau.durability, because it decides the transactions
 	// of all topics, including those with sync durability.
 	configs := internalConfigs("uncompressed", set.TransactionSegmentBytes, set.TransactionDurability)
@@ -67,7 +68,7 @@ func transactionKind(set *config.Broker, tuning *Tuning, fencedBelow func() int6
 }
 
 // groupKind describes the group coordinators.
-func groupKind(set *config.Broker, tuning *Tuning, fail func(error)) *coord.Kind {
+func groupKind(set *config.Broker, tuning *tune.Params, fail func(error)) *coord.Kind {
 	compression := "producer"
 	if set.OffsetsTopicCompression > config.CompressionNone {
 		compression = [...]string{"", "gzip", "snappy", "lz4", "zstd"}[set.OffsetsTopicCompression]
@@ -81,7 +82,7 @@ func groupKind(set *config.Broker, tuning *Tuning, fail func(error)) *coord.Kind
 	}
 }
 
-func newGroups(set *config.Broker, tuning *Tuning, fail func(error)) coord.Machine {
+func newGroups(set *config.Broker, tuning *tune.Params, fail func(error)) coord.Machine {
 	m, err := group.New(group.Config{
 		NodeID:            set.NodeID,
 		SessionTimeoutMin: set.GroupMinSession, SessionTimeoutMax: set.GroupMaxSession,

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/observe"
@@ -16,6 +15,7 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/protocol/encryption"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // Producers, coordinators, the cleaner, dead letters and the metadata write only ciphertext, and
@@ -24,7 +24,7 @@ func TestEncryptionCoversAllPaths(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.giveKeys(1)
-	w.tuning = broker.Tuning{SegmentBytesMax: 2000}
+	w.tuning = tune.Params{SegmentBytesMax: 2000}
 	properties := shareProperties(config.Property{Name: "log.cleaner.backoff.ms", Value: "0"}, config.Property{Name: "errors.deadletterqueue.auto.create.topics.enable", Value: "true"})
 	n := w.begin(1, properties...)
 	n.awaitReady()
@@ -173,7 +173,7 @@ func TestUndecryptableBatchIsNotDamage(t *testing.T) {
 func TestEncryptionOfARunningCluster(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	w.tuning = broker.Tuning{SegmentBytesMax: 300}
+	w.tuning = tune.Params{SegmentBytesMax: 300}
 	voters := config.Property{Name: "controller.quorum.voters", Value: threeVoters}
 	w.voters()
 	w.nodes[1].client().createTopicRF("t", 3)

@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // A node creates the first user even if a service user exists. Once ordinary users exist, it
@@ -25,7 +26,7 @@ func TestFirstUser(t *testing.T) {
 		if first != "" {
 			settings.FirstUser = &config.Credentials{User: first, Password: "secret"}
 		}
-		return startSettings(t, fsys, seed, broker.Tuning{}, settings, nil)
+		return startSettings(t, fsys, seed, tune.Params{}, settings, nil)
 	}
 	n := start(1, "")
 	if _, err := n.broker.ServiceUser(broker.ServiceUserName("registry", 1), nil); err != nil {

@@ -10,13 +10,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/osfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/internal/testkit/firstrelease"
 )
 
@@ -87,7 +87,7 @@ func firstDirectory(t *testing.T) []config.Property {
 func TestOffsetsOfTheFirstReleaseAreCompacted(t *testing.T) {
 	properties := append(firstDirectory(t), config.Property{Name: "log.cleaner.backoff.ms", Value: "0"})
 	// Each commit fills a segment, so the next commit closes the segments of version 0.1.0.
-	n := startTuned(t, osfs.New(), 20, broker.Tuning{SegmentBytesMax: 100}, properties...)
+	n := startTuned(t, osfs.New(), 20, tune.Params{SegmentBytesMax: 100}, properties...)
 	c := n.client()
 	c.setTopic("__consumer_offsets", "min.cleanable.dirty.ratio", "0")
 	for _, group := range []string{"my-group", "group"} {

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // testTimeout is the longest that a test waits for anything. It is not a performance requirement.
@@ -67,7 +68,7 @@ var withoutTails = config.Property{Name: "moldau.disk.tail.bytes", Value: "0"}
 // large. Recovery would restore small appends from the journal, and undo the damage that a test does.
 func launchWithoutJournal(t *testing.T, fsys vfs.FS, properties ...config.Property) *node {
 	t.Helper()
-	n := newNode(t, 1, broker.Config{Settings: nodeSettings(t, append(properties, withoutTails)...), FS: fsys, Events: &eventLog{}, Tuning: broker.Tuning{DirectFilesMax: 1}})
+	n := newNode(t, 1, broker.Config{Settings: nodeSettings(t, append(properties, withoutTails)...), FS: fsys, Events: &eventLog{}, Tuning: tune.Params{DirectFilesMax: 1}})
 	n.begin()
 	if ready, err := n.started(); !ready {
 		t.Fatal(err)

@@ -24,6 +24,7 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
@@ -121,7 +122,7 @@ func newMetricsWorldWith(t *testing.T, store object.Store, more ...config.Proper
 	events := observe.NewCounter(&eventLog{})
 	w.node = newNode(t, 7, broker.Config{
 		Settings: settings, FS: w.fs, Clock: clk, Events: events,
-		Tuning: broker.Tuning{GroupsEvery: time.Millisecond, Tier: quickTier, DirectFilesMax: 1}, Store: store,
+		Tuning: tune.Params{GroupsEvery: time.Millisecond, Tier: quickTier, DirectFilesMax: 1}, Store: store,
 	})
 	w.documented()
 	l, err := w.net.Listen("metrics:0")

@@ -25,6 +25,7 @@ import (
 	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -103,15 +104,15 @@ func startNode(t *testing.T, fsys vfs.FS, properties ...config.Property) *node {
 // new seed, so that it does not generate the same IDs again.
 func startIncarnation(t *testing.T, fsys vfs.FS, seed uint64, properties ...config.Property) *node {
 	t.Helper()
-	return startTuned(t, fsys, seed, broker.Tuning{}, properties...)
+	return startTuned(t, fsys, seed, tune.Params{}, properties...)
 }
 
-func startTuned(t *testing.T, fsys vfs.FS, seed uint64, tuning broker.Tuning, properties ...config.Property) *node {
+func startTuned(t *testing.T, fsys vfs.FS, seed uint64, tuning tune.Params, properties ...config.Property) *node {
 	t.Helper()
 	return startSettings(t, fsys, seed, tuning, nodeSettings(t, properties...), nil)
 }
 
-func startSettings(t *testing.T, fsys vfs.FS, seed uint64, tuning broker.Tuning, settings *config.Broker, notice func(audit.Entry)) *node {
+func startSettings(t *testing.T, fsys vfs.FS, seed uint64, tuning tune.Params, settings *config.Broker, notice func(audit.Entry)) *node {
 	t.Helper()
 	n := newNode(t, seed, broker.Config{Settings: settings, FS: fsys, Tuning: tuning, Notice: notice})
 	n.begin()

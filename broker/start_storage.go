@@ -131,7 +131,7 @@ func (b *Broker) openAll(store *raftmeta.Store) error {
 }
 
 func (b *Broker) openDir(d identity.Directory) (*logdir.Dir, error) {
-	return logdir.Open(b.cfg.Tuning.disk(logdir.Config{
+	return logdir.Open(tunedDisk(&b.cfg.Tuning, logdir.Config{
 		FS: b.cfg.FS, Clock: b.cfg.Clock, Path: d.Path, ID: d.ID, Events: b.cfg.Events, Life: b.life, Keys: b.keys, Started: b.ready,
 		OnOffline:  func(err error) { b.directoryLost(d, err) },
 		OnCorrupt:  b.foundCorruption,

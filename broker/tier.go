@@ -2,30 +2,11 @@ package broker
 
 import (
 	"context"
-	"time"
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/remote/tier"
 )
-
-// TierTuning is the part of Tuning for tiered storage. A zero field keeps the default.
-type TierTuning struct {
-	// ObjectBytes and ChunkBytes are the sizes of an object and of its checksummed parts. PageLen is
-	// the number of objects in a page of a manifest.
-	ObjectBytes, ChunkBytes int64
-	PageLen                 int
-	// Interval is the pause between two checks for due work, and BackoffMax is the longest pause after
-	// a failure.
-	Interval, BackoffMax time.Duration
-	// RequestTimeout limits a request to the store.
-	RequestTimeout time.Duration
-	// DeleteDelay is how long an object remains after it has become unnecessary.
-	DeleteDelay time.Duration
-	// SweepInterval and TombstoneTime are the delays after which the objects of a partition and of a
-	// deleted topic are listed again.
-	SweepInterval, TombstoneTime time.Duration
-}
 
 // startTier creates the tier service and verifies the object store.
 func (b *Broker) startTier(ctx context.Context) error {
@@ -36,7 +17,7 @@ func (b *Broker) startTier(ctx context.Context) error {
 		DeletionImage: b.deletionImage,
 		OnFailure:     b.fail,
 		Labeled:       func(loop func()) { b.labeled("tier", loop) },
-		Tuning:        tier.Tuning(b.cfg.Tuning.Tier),
+		Tuning:        b.cfg.Tuning.Tier,
 	})
 	return b.tier.Check(ctx)
 }

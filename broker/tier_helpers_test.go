@@ -10,16 +10,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/object/simstore"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
-var quickTier = broker.TierTuning{
+var quickTier = tune.Tier{
 	ChunkBytes: 300, PageLen: 3, Interval: 10 * time.Millisecond, BackoffMax: 40 * time.Millisecond,
 	DeleteDelay: time.Millisecond, TombstoneTime: 50 * time.Millisecond,
 }

@@ -36,7 +36,7 @@ const arrivalShare = 10
 // topicConfig resolves a topic's configuration for its local replicas.
 func (b *Broker) topicConfig(img *metaimage.Image, topic string) shard.TopicConfig {
 	layers := b.layers(img, topic)
-	t := b.cfg.Tuning.topic(layers, config.ResolveTopic(layers).Retained(layers))
+	t := tunedTopic(&b.cfg.Tuning, layers, config.ResolveTopic(layers).Retained(layers))
 	t.Compact = t.Compact && !t.Tier.Enable // the controller cannot check this broker's log.cleanup.policy
 	replicas := 1
 	if meta := img.TopicByName(topic); meta != nil {

@@ -52,7 +52,10 @@ func TestToyCoordinator(t *testing.T) {
 		LoadBytes: 1 << 20, CommitTimeout: time.Second, New: func() coord.Machine { return &toy{} },
 		Refuse: (&toy{}).Refuse,
 	}
-	n := startTuned(t, memfs.New(), 7, broker.Tuning{Coordinators: []*coord.Kind{kind}})
+	n := newNode(t, 7, broker.Config{Settings: nodeSettings(t), FS: memfs.New()})
+	n.broker.AddCoordinator(kind)
+	n.begin()
+	n.awaitReady()
 	defer n.stop()
 	c := n.client()
 	find := kmsg.NewPtrFindCoordinatorRequest()

@@ -9,11 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 const trustCompressed = "moldau.compression.validate=false"
@@ -44,7 +44,7 @@ func TestTrustedProducerSendsAMalformedBatch(t *testing.T) {
 		"offset delta":  func(b []byte) { b[3] = 2 * 5 },
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := startTuned(t, memfs.New(), 7, broker.Tuning{SegmentBytesMax: 1000}, config.Property{Name: "log.cleaner.backoff.ms", Value: "0"})
+			n := startTuned(t, memfs.New(), 7, tune.Params{SegmentBytesMax: 1000}, config.Property{Name: "log.cleaner.backoff.ms", Value: "0"})
 			defer n.stop()
 			c := n.client()
 			const keep = "retention.ms=-1"

@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/clock/simclock"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/internal/simhook/simcore"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 const (
@@ -161,7 +162,7 @@ func (c *Cluster) startProcess(n *node) error {
 		Settings: settings, FS: n.disk.Mount(fence), Network: c.fabric.Join(n.host, fence), Clock: n.clock.Boot(fence),
 		Entropy: simclock.NewEntropy(fence, c.streams.Stream(fmt.Sprintf("entropy/%d/%d", n.id, n.starts))),
 		Events:  event.Discard{}, Shards: 1,
-		Tuning: broker.Tuning{JournalBytes: 8 << 20, JournalBlockBytes: 256 << 10}, // the journal is in memory
+		Tuning: tune.Params{JournalBytes: 8 << 20, JournalBlockBytes: 256 << 10}, // the journal is in memory
 	})
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/internal/base/waits"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // Config configures a Service. All fields are required unless noted otherwise.
@@ -47,30 +48,13 @@ type Config struct {
 	CatchUp func() bool
 	// OnFailure stops the node.
 	OnFailure func(error)
-	Tuning    Tuning
+	Tuning    tune.Tier
 	// Labeled runs a loop with the profiler label of the service.
 	Labeled func(loop func())
 }
 
-// Tuning holds the parameters that have no property. A zero field selects the default.
-type Tuning struct {
-	// ObjectBytes, ChunkBytes and PageLen override the constants of package format.
-	ObjectBytes, ChunkBytes int64
-	PageLen                 int
-	// Interval is the longest pause between two looks at the replicas, and the first backoff.
-	// BackoffMax is the longest backoff, and the interval at which the store is verified.
-	Interval, BackoffMax time.Duration
-	// RequestTimeout limits a request to the store or the controller.
-	RequestTimeout time.Duration
-	// DeleteDelay is how long an object outlives its root, for readers that still use that root.
-	DeleteDelay time.Duration
-	// SweepInterval is the interval at which a partition's objects are listed to find those that a
-	// failed request wrote late. TombstoneTime is the same delay for a deleted topic.
-	SweepInterval, TombstoneTime time.Duration
-}
-
-func (t Tuning) withDefaults() Tuning {
-	return Tuning{
+func withDefaults(t tune.Tier) tune.Tier {
+	return tune.Tier{
 		ObjectBytes: cmp.Or(t.ObjectBytes, format.ObjectBytes), ChunkBytes: cmp.Or(t.ChunkBytes, format.ChunkBytes), PageLen: cmp.Or(t.PageLen, format.PageLen),
 		Interval: cmp.Or(t.Interval, 500*time.Millisecond), BackoffMax: cmp.Or(t.BackoffMax, 30*time.Second),
 		RequestTimeout: cmp.Or(t.RequestTimeout, 10*time.Second), DeleteDelay: cmp.Or(t.DeleteDelay, 10*time.Second),

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/remote/tier/remote"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/base/rate"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // catalogShare is the fraction of moldau.tier.cache.bytes that holds manifests and indexes.
@@ -20,7 +21,7 @@ const catalogShare = 8
 // store.
 type Service struct {
 	cfg     Config
-	tuning  Tuning
+	tuning  tune.Tier
 	client  *remote.Client
 	catalog *remote.Catalog
 	reader  *remote.Reader
@@ -62,7 +63,7 @@ func New(cfg Config) *Service {
 	ctx, cancel := context.WithCancel(context.Background())
 	forget := cfg.Life.OnEnd(cancel)
 	s := &Service{
-		cfg: cfg, tuning: cfg.Tuning.withDefaults(), stop: ctx.Done(), cancel: func() { cancel(); forget() },
+		cfg: cfg, tuning: withDefaults(cfg.Tuning), stop: ctx.Done(), cancel: func() { cancel(); forget() },
 		wake: make(chan struct{}, 1), recheck: make(chan struct{}, 1), finished: make(chan *job, jobsMax), rewrites: make(chan *rewrite),
 		largeUploads: make(chan struct{}, largeUploadsMax), rebuilds: rebuilds{tasks: map[kafka.TopicPartition]*rebuildTask{}},
 	}

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/sim/internal/world"
 )
 
@@ -36,9 +36,9 @@ func Settings(draw *rand.Rand) world.Settings {
 }
 
 // tuning draws the limits of segments, the journal and marks.
-func tuning(draw *rand.Rand) broker.Tuning {
+func tuning(draw *rand.Rand) tune.Params {
 	block := OneOf[int64](draw, 64<<10, 128<<10, 512<<10)
-	return broker.Tuning{
+	return tune.Params{
 		SegmentBytesMax:   OneOf[int64](draw, 8<<10, 64<<10, 1<<20),
 		JournalBlockBytes: block, JournalBytes: block * OneOf[int64](draw, 2, 4),
 		InlineBytesMax: OneOf(draw, 200, 4<<10, 32<<10),

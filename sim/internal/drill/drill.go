@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/sim/internal/secrets"
 	"github.com/moldau/moldau/sim/internal/world"
@@ -47,7 +48,7 @@ type Driller struct {
 	Lapses bool
 	// Keys is the key server of an encrypted cluster, or nil.
 	Keys *secrets.Server
-	// ProducerEpochLast is the cluster's broker.Tuning.ProducerEpochLast. Its transaction log depends on it.
+	// ProducerEpochLast is the cluster's tune.Params.ProducerEpochLast. Its transaction log depends on it.
 	ProducerEpochLast int16
 	// Passed counts the correct drills of whole restore points, and Failed counts all wrong drills.
 	Passed, Failed int64
@@ -136,7 +137,7 @@ func (d *Driller) restore(on world.Seams, key broker.MasterKey, r *broker.Restor
 	network := memnet.New(on.Clock)
 	node, err := broker.New(broker.Config{
 		Settings: settings, FS: memfs.New(), Network: network, Clock: on.Clock, Entropy: on.Entropy, Events: event.Discard{}, Shards: 1, Restore: r,
-		Store: store, MasterKey: key, Tuning: broker.Tuning{ProducerEpochLast: d.ProducerEpochLast},
+		Store: store, MasterKey: key, Tuning: tune.Params{ProducerEpochLast: d.ProducerEpochLast},
 	})
 	if err != nil {
 		return nil, err

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/sim/internal/due"
 	"github.com/moldau/moldau/sim/internal/world"
 )
@@ -32,7 +32,7 @@ func (s *surveyor) groupSettings(n *world.Node) func(group string) due.Settings 
 }
 
 // settings adds the intervals that have no property, and the highest values of timers.
-func (l propertyLayers) settings(tuning *broker.Tuning, highest map[string]float64) due.Settings {
+func (l propertyLayers) settings(tuning *tune.Params, highest map[string]float64) due.Settings {
 	return func(name string) string {
 		switch {
 		case name == due.ProducerCheckMs:

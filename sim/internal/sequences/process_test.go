@@ -16,13 +16,14 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/net/transport"
 )
 
 // tuning makes a few records fill segments, objects and pages.
-var tuning = broker.Tuning{
+var tuning = tune.Params{
 	SegmentBytesMax: 1500, DeadBytesMin: 1, JournalBytes: 1 << 20, JournalBlockBytes: 256 << 10, BackupObjectBytes: 4 << 10,
-	Tier: broker.TierTuning{
+	Tier: tune.Tier{
 		ChunkBytes: 600, PageLen: 3, Interval: 200 * time.Millisecond, BackoffMax: 2 * time.Second,
 		DeleteDelay: 100 * time.Millisecond, SweepInterval: 5 * time.Second, TombstoneTime: 5 * time.Second,
 	},

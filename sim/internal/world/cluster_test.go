@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/cluster/quorum"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/simhook/simcore"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/world"
 )
@@ -53,7 +53,7 @@ func clusterComesBack(t *testing.T, seed uint64) (installed int) {
 			}
 		},
 	})
-	var tuning broker.Tuning
+	var tuning tune.Params
 	var properties []config.Property
 	if seed%2 == 0 {
 		properties = crashSettings

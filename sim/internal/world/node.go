@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/simhook/simcore"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/linearizability/history"
 )
 
@@ -168,7 +169,7 @@ type process struct {
 	dirLost chan struct{}   // closed when the process has lost a log directory
 	joins   joins
 	static  config.Map
-	tuning  broker.Tuning
+	tuning  tune.Params
 
 	mu     sync.Mutex
 	err    error          // the error with which it exited

@@ -1,8 +1,8 @@
 package world
 
 import (
-	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/internal/simhook/tune"
 )
 
 // Settings holds the configuration of a process, except for its identity, listeners and
@@ -12,11 +12,11 @@ type Settings struct {
 	Shards     int
 	Properties []config.Property
 	// Tuning holds the settings that have no property.
-	Tuning broker.Tuning
+	Tuning tune.Params
 }
 
 // InForce returns the properties and the tuning with which the latest process has started.
-func (n *Node) InForce() (config.Map, broker.Tuning) {
+func (n *Node) InForce() (config.Map, tune.Params) {
 	p := n.process()
 	return p.static, p.tuning
 }

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/internal/simhook/tune"
 	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
@@ -18,7 +18,7 @@ import (
 // AddStore gives the nodes an object store, and makes them write small objects quickly.
 func AddStore(g *harness.Generator) {
 	draw := g.Rand
-	segment, tuning := draws.OneOf[int64](draw, 2<<10, 8<<10), broker.TierTuning{
+	segment, tuning := draws.OneOf[int64](draw, 2<<10, 8<<10), tune.Tier{
 		ObjectBytes: draws.OneOf[int64](draw, 3<<10, 64<<10), ChunkBytes: draws.OneOf[int64](draw, 256, 2<<10), PageLen: draws.OneOf(draw, 2, 5, 50),
 		Interval: 100 * time.Millisecond, BackoffMax: time.Second, RequestTimeout: time.Second,
 		DeleteDelay: draws.OneOf(draw, time.Millisecond, 500*time.Millisecond), SweepInterval: 8 * time.Second, TombstoneTime: 4 * time.Second,
