@@ -166,8 +166,8 @@ test-ksql: ## run ksqlDB's functional tests in the directory KSQL_TESTS (filters
 	@go build -o bin/tools/ksqltest ./sql/internal/ksqltest/cmd
 	@bin/tools/ksqltest -files "$${KSQL_FILES:-}" -cases "$${KSQL_CASES:-}" "$${KSQL_TESTS:?set it to the directory with the tests}"
 
-compat: ## compare the Go API, commands, flags, properties, metrics and routes with the releases (LATEST=1: only the latest)
-	cd tools && export GOWORK=off && go test ./compat && go run ./compat -root .. $(if $(filter-out 0,$(LATEST)),-latest)
+compat: ## compare the documented Go packages, the commands and the reference pages with the previous release
+	cd tools && export GOWORK=off && go test ./compat && go run ./compat -root .. -release "$(LATEST_RELEASE)"
 
 docs: ## regenerate the reference pages and all other generated files
 	go generate $(PACKAGES)

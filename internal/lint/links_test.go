@@ -118,7 +118,7 @@ func TestLinks(t *testing.T) {
 
 	t.Run("named pages exist", func(t *testing.T) {
 		for name, text := range files {
-			// The tests of tools/compat build a repository with the layout of an earlier release.
+			// The tests of tools/compat build their own repository.
 			if name == "tools/compat/compat_test.go" || !strings.Contains(text, "docs/") {
 				continue
 			}

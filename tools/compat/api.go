@@ -1,9 +1,11 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"go/types"
+	"path"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,84 +13,162 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// compareAPI runs apidiff over every importable package of the root module. The other modules
-// cannot be imported, because they require the root module through a replace directive.
-func compareAPI(released, current string) ([]string, error) {
-	before, err := loadModule(released)
+const packagesPage = "docs/go-packages.md"
+
+// compareAPI runs apidiff over the packages that the manual lists.
+func compareAPI(released, current string) ([]change, error) {
+	before, err := listedPackages(released)
 	if err != nil {
 		return nil, err
 	}
-	after, err := loadModule(current)
+	after, err := listedPackages(current)
 	if err != nil {
 		return nil, err
 	}
-	var changes []string
-	inMovedTypes := followMoves(before, after)
-	for _, change := range slices.Concat(inMovedTypes, apidiff.ModuleChanges(before, after).Changes) {
-		if !change.Compatible {
-			changes = append(changes, "api "+strings.TrimPrefix(strings.ReplaceAll(change.Message, before.Path+"/", ""), "./"))
+	var changes []change
+	for _, dir := range before {
+		if !slices.Contains(after, dir) {
+			changes = append(changes, change{dir, "package " + dir + ": no longer listed in " + packagesPage})
 		}
 	}
-	slices.Sort(changes)
-	return slices.Compact(changes), nil
-}
-
-// loadModule returns the type information of the importable packages of the module in dir.
-func loadModule(dir string) (*apidiff.Module, error) {
-	config := &packages.Config{Dir: dir, Env: environment(), Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}
-	loaded, err := packages.Load(config, "./...")
+	// A package that the release has is compared even if only the current page lists it.
+	dirs := slices.DeleteFunc(slices.Clone(after), func(dir string) bool { return !hasPackage(released, dir) })
+	old, err := load(released, dirs)
 	if err != nil {
 		return nil, err
 	}
-	module := &apidiff.Module{}
+	now, err := load(current, dirs)
+	if err != nil {
+		return nil, err
+	}
+	for _, dir := range dirs {
+		changes = append(changes, now.changesFrom(old.packages[dir], now.packages[dir])...)
+	}
+	return changes, nil
+}
+
+// listedPackages returns the directories in the first column of the table of packages.
+func listedPackages(root string) ([]string, error) {
+	rows, err := tableRows(filepath.Join(root, packagesPage))
+	if err != nil {
+		return nil, err
+	}
+	var dirs []string
+	for _, row := range rows {
+		dirs = append(dirs, codeSpans(row[0])...)
+	}
+	if len(dirs) == 0 {
+		return nil, fmt.Errorf("%s in %s lists no package", packagesPage, root)
+	}
+	return dirs, nil
+}
+
+func hasPackage(root, dir string) bool {
+	files, err := filepath.Glob(filepath.Join(root, dir, "*.go"))
+	return err == nil && len(files) > 0
+}
+
+// An api holds the type information of the listed packages of one source tree.
+type api struct {
+	module   string
+	packages map[string]*types.Package // by directory
+}
+
+func load(root string, dirs []string) (api, error) {
+	var patterns []string
+	for _, dir := range dirs {
+		patterns = append(patterns, "./"+dir)
+	}
+	mode := packages.NeedName | packages.NeedTypes | packages.NeedModule
+	loaded, err := packages.Load(&packages.Config{Dir: root, Env: environment(), Mode: mode}, patterns...)
+	if err != nil {
+		return api{}, err
+	}
+	a := api{packages: map[string]*types.Package{}}
 	for _, p := range loaded {
 		if len(p.Errors) > 0 {
-			return nil, fmt.Errorf("load %s: %w", p.PkgPath, p.Errors[0])
+			return api{}, fmt.Errorf("load %s: %w", p.PkgPath, p.Errors[0])
 		}
-		if p.Name != "main" && !isInternal(p.PkgPath) {
-			module.Path = p.Module.Path
-			module.Packages = append(module.Packages, p.Types)
-		}
+		a.module = p.Module.Path
+		a.packages[strings.TrimPrefix(p.PkgPath, a.module+"/")] = p.Types
 	}
-	if len(module.Packages) == 0 {
-		return nil, errors.New("no importable packages in " + dir)
-	}
-	return module, nil
+	return a, nil
 }
 
-func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }
-
-// findAdditions lists the importable names that the release does not have. Each becomes permanent with
-// the next release, so added.txt must list it.
-func findAdditions(released, current string) ([]string, error) {
-	added, err := removed(current, released, exportedNames)
-	for i := range added {
-		added[i] = "new name " + strings.TrimSuffix(added[i], removedSuffix)
-	}
-	return added, err
-}
-
-// exportedNames returns the importable names of a module, including fields and methods.
-func exportedNames(root string) (set, error) {
-	module, err := loadModule(root)
-	if err != nil {
-		return nil, err
-	}
-	items := set{}
-	for _, p := range module.Packages {
-		for _, name := range p.Scope().Names() {
-			object := p.Scope().Lookup(name)
-			if !object.Exported() {
-				continue
-			}
-			name = strings.TrimPrefix(p.Path(), module.Path+"/") + "." + name
-			items[name] = true
-			if _, isType := object.(*types.TypeName); isType {
-				for _, member := range members(object.Type()) {
-					items[name+"."+member.Name()] = true
-				}
+// changesFrom returns the incompatible changes between two versions of a listed package.
+func (a api) changesFrom(old, now *types.Package) []change {
+	messages := a.diff(old, now)
+	// apidiff does not examine the types of other packages, but an alias makes their members part of this API.
+	for _, name := range old.Scope().Names() {
+		from := a.unlistedTarget(old.Scope().Lookup(name))
+		to := a.unlistedTarget(now.Scope().Lookup(name))
+		if from == nil || to == nil {
+			continue
+		}
+		for _, message := range a.diff(from.Pkg(), to.Pkg()) {
+			if subject := leadingName.FindString(message); subject == from.Name() {
+				messages = append(messages, name+strings.TrimPrefix(message, subject))
 			}
 		}
 	}
-	return items, nil
+	var changes []change
+	for _, message := range messages {
+		text := path.Base(old.Path()) + "." + message
+		changes = append(changes, change{dottedName.FindString(text), text})
+	}
+	return changes
+}
+
+// unlistedTarget returns the type of an unlisted package of the module that an exported alias
+// denotes. It returns nil for any other object.
+func (a api) unlistedTarget(object types.Object) *types.TypeName {
+	alias, ok := object.(*types.TypeName)
+	if !ok || !alias.Exported() || !alias.IsAlias() {
+		return nil
+	}
+	named, ok := types.Unalias(alias.Type()).(*types.Named)
+	if !ok || named.Obj().Pkg() == nil || !a.isUnlisted(named.Obj().Pkg().Path()) {
+		return nil
+	}
+	return named.Obj()
+}
+
+func (a api) isUnlisted(importPath string) bool {
+	dir, inModule := strings.CutPrefix(importPath, a.module+"/")
+	return inModule && a.packages[dir] == nil
+}
+
+var (
+	leadingName = regexp.MustCompile(`^\w+`)
+	dottedName  = regexp.MustCompile(`^[\w.]+`)
+	// receiver matches the start of "(*Context[K, V]).Send" and of "Stream[K, V].Map".
+	receiver   = regexp.MustCompile(`^(?:\(\*)?(\w+)(?:\[[^]]*\])?\)?\.`)
+	typeChange = regexp.MustCompile(`: changed from (.*) to (.*)$`)
+	qualifier  = regexp.MustCompile(`\w[\w.-]*/[\w./-]*\.`)
+)
+
+// diff returns apidiff's messages about incompatible changes. Each starts with a name such as Context.Send.
+func (a api) diff(old, now *types.Package) (messages []string) {
+	for _, c := range apidiff.Changes(old, now).Changes {
+		if !c.Compatible && !a.isOnlyAMove(c.Message) {
+			messages = append(messages, receiver.ReplaceAllString(c.Message, "$1."))
+		}
+	}
+	return messages
+}
+
+// isOnlyAMove reports whether a message is about two types that differ only in the paths of unlisted
+// packages. Such a move breaks only the programs that import those packages.
+func (a api) isOnlyAMove(message string) bool {
+	match := typeChange.FindStringSubmatch(message)
+	return match != nil && a.withoutUnlistedPaths(match[1]) == a.withoutUnlistedPaths(match[2])
+}
+
+func (a api) withoutUnlistedPaths(typ string) string {
+	return qualifier.ReplaceAllStringFunc(typ, func(q string) string {
+		if a.isUnlisted(strings.TrimSuffix(q, ".")) {
+			return "unlisted."
+		}
+		return q
+	})
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // compareCommands builds both binaries, and compares their commands, aliases and flags.
-func compareCommands(released, current string) ([]string, error) {
+func compareCommands(released, current string) ([]change, error) {
 	return removed(released, current, func(root string) (set, error) {
 		dir, err := os.MkdirTemp("", "moldau-compat")
 		if err != nil {
@@ -51,7 +51,7 @@ var (
 // subcommands. After the usage lines, every section of cobra's help other than the aliases, the
 // examples and the flags is a group of subcommands.
 func parseHelp(name, help string, items set) (subcommands []string) {
-	items["command "+name] = true
+	items["command "+name] = name
 	_, help, _ = strings.Cut(help, "Usage:\n")
 	section := "Usage:"
 	for line := range strings.Lines(help) {
@@ -63,7 +63,7 @@ func parseHelp(name, help string, items set) (subcommands []string) {
 		case section == "Usage:" || section == "Examples:":
 		case section == "Aliases:":
 			for alias := range strings.SplitSeq(strings.TrimSpace(line), ", ") {
-				items[fmt.Sprintf("alias %s of %s", alias, name)] = true
+				items[fmt.Sprintf("alias %s of %s", alias, name)] = alias
 			}
 		case strings.HasSuffix(section, "Flags:"):
 			addFlag(name, line, items)
@@ -84,14 +84,14 @@ func addFlag(command, line string, items set) {
 	}
 	flag := "flag " + command + " " + m[2]
 	if m[3] != "" {
-		items[flag+" with a value"] = true
+		items[flag+" with a value"] = m[2]
 	} else {
-		items[flag+" without a value"] = true
+		items[flag+" without a value"] = m[2]
 	}
 	if m[1] != "" {
-		items[flag+" as "+m[1]] = true
+		items[flag+" as "+m[1]] = m[2]
 	}
 	if d := flagDefault.FindStringSubmatch(line); d != nil {
-		items[flag+" default "+d[1]] = true
+		items[flag+" default "+d[1]] = m[2]
 	}
 }

@@ -9,40 +9,41 @@ import (
 	"testing"
 )
 
-// lifeSource declares internal types that the API exposes, one of them through the other.
+// lifeSource declares unlisted types that the API exposes.
 const lifeSource = `package life
 type Life struct{}
-type Cause[T any] struct{ Value T; Code int }
-func (*Life) End(func(Cause[string])) {}
+type Cause struct{ Value string; Code int }
+func (*Cause) Retriable() bool { return false }
+func Unexposed() {}
 `
+
+const releasedChangelog = "# Changelog\n\n## 0.5.0\n\n- The first release.\n"
 
 // release is a small source tree with one item of each kind that the checks compare.
 var release = map[string]string{
-	"go.mod": "module example.com/m\n\ngo 1.26\n",
+	"go.mod":       "module example.com/m\n\ngo 1.26\n",
+	"CHANGELOG.md": releasedChangelog,
+	packagesPage:   "| Package | Use |\n|---|---|\n| `lib`, `disk/exposed` | Unlike `lib/unlisted` |\n",
 	"lib/lib.go": `package lib
 type Store interface{ Get() }
-type Info struct{ ID int ` + "`json:\"id,omitempty\"`" + ` }
+type Stream[K, V any] struct{}
+func (*Stream[K, V]) Send() {}
 const Newest = 1
 func Open(name string) {}
-var names = []string{"GET /subjects/{subject}", "group.id", "moldau_lag", "MOLDAU_USER"}
-var keys = []struct{ Name, Doc string }{{Name: "topic", Doc: "lib"}, {Name: "batch.size", Doc: "lib"}}
 `,
-	"other/other.go": "package other\nconst shared = \"batch.size\"\n",
-	"moved/moved.go": "package moved\ntype Range struct{ Min, Max int }\nfunc (*Range) Len() int { return 0 }\nfunc All() []Range { return nil }\n",
-	"internal/x/x.go": `package x
-func Hidden() {}
-type Same struct{ Min, Max int }
-func (*Same) Len() int { return 0 }
-type Less struct{ Min int }
-`,
-	"exposed/exposed.go": `package exposed
-import life "example.com/m/internal/life"
-type Config struct{ Lives map[string][]*life.Life }
+	"lib/unlisted/unlisted.go": "package unlisted\nfunc Hidden() {}\ntype Store interface{ Get() }\n",
+	"disk/exposed/exposed.go": `package exposed
+import life "example.com/m/life"
+import lib "example.com/m/lib"
+type Config struct{ Lives map[string][]*life.Life; Store lib.Store }
+type Reason = life.Cause
 func New() *life.Life { return nil }
 `,
-	"internal/life/life.go":           lifeSource,
+	"life/life.go":                    lifeSource,
 	"internal/base/life/life.go":      lifeSource,
 	"internal/less/life/life.go":      strings.Replace(lifeSource, "Code int", "", 1),
+	"docs/reference/log-events.md":    "## Groups\n\n### group-stable\n\nA rebalance has ended.\n",
+	"docs/reference/alerts.md":        "## Alerts\n\n### MoldauDown\n",
 	"docs/reference/configuration.md": "| Name | Default |\n|---|---|\n| `log.dirs` | data |\n",
 	"docs/reference/metrics.md":       "| Metric | Type | Labels |\n|---|---|---|\n| kafka_size | gauge | partition, topic |\n",
 	"cmd/moldau/main.go": `package main
@@ -73,77 +74,103 @@ func writeTree(t *testing.T, files map[string]string) string {
 	return root
 }
 
-// TestChecksFindIncompatibleChanges makes one change at a time. An empty want means that the change
-// is compatible.
-func TestChecksFindIncompatibleChanges(t *testing.T) {
+// edited returns the files of the release after one replacement in each.
+func edited(t *testing.T, old, replacement string) map[string]string {
+	t.Helper()
+	files := maps.Clone(release)
+	for name, text := range files {
+		files[name] = strings.Replace(text, old, replacement, 1)
+	}
+	if maps.Equal(files, release) {
+		t.Fatalf("no file contains %q", old)
+	}
+	return files
+}
+
+// rejected returns the distinct names of the changes that one check rejects.
+func rejected(t *testing.T, checkName, released string, files map[string]string) []string {
+	t.Helper()
+	selected := slices.DeleteFunc(checks(), func(c check) bool { return c.name != checkName })
+	changes, err := compare(released, writeTree(t, files), selected)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, c := range changes {
+		names = append(names, c.name)
+	}
+	return slices.Compact(names)
+}
+
+func TestBreakIsRejectedUntilTheChangelogNamesIt(t *testing.T) {
 	released := writeTree(t, release)
-	const declared = "type Range struct{ Min, Max int }\nfunc (*Range) Len() int { return 0 }"
-	const aliased = "import \"example.com/m/internal/x\"\ntype Range = x."
-	for _, c := range []struct{ check, old, new, want string }{
-		{"api", "func Open", "func open", "Open: removed"},
-		{"api", "Get()", "Get(); Put()", "Store.Put: added"},
-		{"api", "Newest = 1", "Newest = 2", "Newest: value changed"},
-		{"api", "func Open", "func Close() {}\nfunc Open", ""},
-		{"api", "Hidden", "Other", ""},
-		{"api", declared, aliased + "Same", ""},
-		{"api", declared, aliased + "Less", "moved.Range.Max: removed"},
-		{"api", declared, aliased + "Less", "moved.(*Range).Len: removed"},
-		{"api", "m/internal/life", "m/internal/base/life", ""},
-		{"api", "m/internal/life", "m/internal/less/life", "life.Cause.Code: removed"},
-		{"api", "*Life) End", "*Life) Stop", "life.(*Life).End: removed"},
-		{"api", "New() *life.Life", "New() *life.Cause[int]", "exposed.New: changed"},
-		{"additions", "func Open", "func Close() {}\nfunc Open", "new name lib.Close"},
-		{"additions", "Info struct{", "Info struct{ Age int;", "new name lib.Info.Age"},
-		{"additions", "Hidden", "Other", ""},
-		{"commands", "  topic       ", "  subject     ", "command moldau topic: removed"},
-		{"commands", "topic, topics", "topic", "alias topics"},
-		{"commands", "--force", "--yes", "--force without a value"},
-		{"commands", "-p, ", "    ", "--partitions as -p"},
-		{"commands", "(default 1)", "(default 3)", "--partitions default 1"},
-		{"commands", "partition count", "number of partitions", ""},
-		{"reference", "log.dirs", "log.dir", "property log.dirs"},
-		{"reference", "gauge", "counter", "kafka_size of type gauge"},
-		{"reference", "partition, topic", "topic", "kafka_size with label partition"},
-		{"names", "GET /subjects", "POST /subjects", "route GET /subjects/{subject}"},
-		{"names", "group.id", "group.name", "group.id"},
-		{"names", `Name: "topic"`, `Name: "topics"`, `property "topic" of lib`},
-		{"names", `Name: "batch.size"`, `Name: "batch.bytes"`, `property "batch.size" of lib`},
-		{"names", "moldau_lag", "moldau_lag_total", "metric moldau_lag"},
-		{"names", "MOLDAU_USER", "MOLDAU_NAME", "MOLDAU_USER"},
-		{"names", "id,omitempty", "key,omitempty", "JSON field id"},
-		{"names", "id,omitempty", "id", ""},
+	for _, c := range []struct{ check, old, new, name string }{
+		{"api", "func Open", "func open", "lib.Open"},
+		{"api", "Get()", "Get(); Put()", "lib.Store.Put"},
+		{"api", "Newest = 1", "Newest = 2", "lib.Newest"},
+		{"api", "Send", "Forward", "lib.Stream.Send"},
+		{"api", "New() *life.Life", "New() *life.Cause", "exposed.New"},
+		{"api", "m/life", "m/internal/less/life", "exposed.Reason.Code"},
+		{"api", "Retriable", "Temporary", "exposed.Reason.Retriable"},
+		{"api", `m/lib"`, `m/lib/unlisted"`, "exposed.Config.Store"},
+		{"api", ", `disk/exposed`", "", "disk/exposed"},
+		{"commands", "topic, topics", "topic", "topics"},
+		{"commands", "--force", "--yes", "--force"},
+		{"commands", "-p, ", "    ", "--partitions"},
+		{"commands", "(default 1)", "(default 3)", "--partitions"},
+		{"reference", "log.dirs` | data |", "log.dir` | data |", "log.dirs"},
+		{"reference", "gauge", "counter", "kafka_size"},
+		{"reference", "partition, topic", "topic", "kafka_size"},
+		{"reference", "group-stable", "group-ready", "group-stable"},
+		{"reference", "MoldauDown", "MoldauOffline", "MoldauDown"},
 	} {
 		t.Run(c.check+" "+c.new, func(t *testing.T) {
-			files := maps.Clone(release)
-			for name, text := range files {
-				files[name] = strings.Replace(text, c.old, c.new, 1)
+			files := edited(t, c.old, c.new)
+			if got := rejected(t, c.check, released, files); !slices.Equal(got, []string{c.name}) {
+				t.Errorf("rejected %q, want only %s", got, c.name)
 			}
-			if maps.Equal(files, release) {
-				t.Fatalf("no file contains %q", c.old)
-			}
-			i := slices.IndexFunc(checks(), func(k check) bool { return k.name == c.check })
-			changes, err := checks()[i].run(released, writeTree(t, files))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := strings.Join(changes, "\n"); !strings.Contains(got, c.want) || (c.want == "") != (got == "") {
-				t.Errorf("got changes %q, want %q", changes, c.want)
+			files["CHANGELOG.md"] = "## 0.6.0\n\n### Before you upgrade\n\n- `" + c.name + "`\n\n" + releasedChangelog
+			if got := rejected(t, c.check, released, files); len(got) > 0 {
+				t.Errorf("rejected %q, although the changelog names %s", got, c.name)
 			}
 		})
 	}
 }
 
-func TestExceptionsMatchWholeLines(t *testing.T) {
-	got := withoutExceptions([]string{"api A: removed", "api B: removed"}, "# api B: removed\napi A: removed\n")
-	if !slices.Equal(got, []string{"api B: removed"}) {
-		t.Errorf("got %q", got)
+func TestRemovedCommandIsRejected(t *testing.T) {
+	got := rejected(t, "commands", writeTree(t, release), edited(t, "  topic       ", "  subject     "))
+	if !slices.Contains(got, "moldau topic") {
+		t.Errorf("rejected %q, want moldau topic among them", got)
 	}
 }
 
-func TestNamesOfBoundsAreNotProperties(t *testing.T) {
-	items := set{}
-	addNames([]byte(`f(bound.Of("fetch.first", 1), bound.Of[int32]("fetch.second", 1), "fetch.max.bytes")`), items)
-	if want := (set{"property or file fetch.max.bytes": true}); !maps.Equal(items, want) {
-		t.Errorf("got %v, want %v", items, want)
+func TestCompatibleChangeIsAccepted(t *testing.T) {
+	released := writeTree(t, release)
+	for _, c := range []struct{ check, old, new string }{
+		{"api", "func Open", "func Close() {}\nfunc Open"},
+		{"api", "Hidden", "Other"},
+		{"api", "Unexposed", "Other"},
+		{"api", "m/life", "m/internal/base/life"},
+		{"commands", "partition count", "number of partitions"},
+		{"reference", "has ended", "is complete"},
+	} {
+		if got := rejected(t, c.check, released, edited(t, c.old, c.new)); len(got) > 0 {
+			t.Errorf("%q instead of %q: rejected %q", c.new, c.old, got)
+		}
+	}
+}
+
+func TestOnlyTheWholeNameInTheNextVersionCounts(t *testing.T) {
+	released := writeTree(t, release)
+	files := edited(t, "log.dirs", "log.dir")
+	for _, changelog := range []string{
+		releasedChangelog + "- `log.dirs` is removed.\n",
+		"## 0.6.0\n\n- Nothing.\n\n## 0.5.0\n\n- `log.dirs` is removed.\n",
+		"## 0.6.0\n\n- `metadata.log.dirs` is removed.\n\n" + releasedChangelog,
+	} {
+		files["CHANGELOG.md"] = changelog
+		if got := rejected(t, "reference", released, files); !slices.Equal(got, []string{"log.dirs"}) {
+			t.Errorf("rejected %q with the changelog\n%s", got, changelog)
+		}
 	}
 }

@@ -1,16 +1,16 @@
-// Command compat checks that the working tree is backward compatible with the releases.
+// Command compat checks that the working tree is backward compatible with the previous release.
 //
-// It compares the two trees' Go API, commands, flags, properties, metrics, routes, environment
-// variables and JSON fields. It prints each incompatible change, and exits with status 1 if there
-// is one that exceptions.txt does not list, or a new importable name that added.txt does not list.
-// Run it with `make compat`.
+// It compares the Go packages that docs/go-packages.md lists, the commands with their flags, and the
+// reference pages of properties, metrics, log events and alerts. It accepts an incompatible change
+// that the changelog names in its section for the next version. It prints every other one, and then
+// exits with status 1. Run it with `make compat`.
 package main
 
 import (
 	"bytes"
-	_ "embed"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,60 +18,44 @@ import (
 	"strings"
 )
 
-// releases lists the commits that the working tree must remain compatible with, the latest first: 0.4.0,
-// 0.3.0 and 0.2.0. Version 0.1.0 guarantees only its data format, which the broker's tests check.
-const releases = "80d7faff,bcc8939c,dc31c2af"
+// A change is an incompatible change.
+type change struct {
+	name string // the name that the changelog must contain, such as streams.Context.Send or --force
+	text string
+}
 
-//go:embed exceptions.txt
-var exceptions string
-
-//go:embed added.txt
-var added string
-
-// A check returns the incompatible changes between two source trees, one line for each.
+// A check returns the incompatible changes between two source trees.
 type check struct {
 	name string
-	run  func(released, current string) ([]string, error)
+	run  func(released, current string) ([]change, error)
 }
 
 func checks() []check {
-	return []check{
-		{"api", compareAPI}, {"additions", findAdditions}, {"commands", compareCommands},
-		{"reference", compareReferences}, {"names", compareNames},
-	}
+	return []check{{"api", compareAPI}, {"commands", compareCommands}, {"reference", compareReferences}}
 }
 
 func main() {
 	root := flag.String("root", ".", "root directory of the repository")
-	commits := flag.String("release", releases, "commits to compare with, separated by commas, the latest first")
-	only := flag.String("only", "", "run only this check: api, additions, commands, reference or names")
-	latest := flag.Bool("latest", false, "compare only with the first of the commits")
+	release := flag.String("release", "", "commit of the previous release")
 	flag.Parse()
-	if *latest {
-		*commits, _, _ = strings.Cut(*commits, ",")
-	}
-	selected := slices.DeleteFunc(checks(), func(c check) bool { return *only != "" && c.name != *only })
-	if len(selected) == 0 {
-		fmt.Fprintf(os.Stderr, "compat: unknown check %q\n", *only)
+	changes, err := run(*root, *release)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "compat:", err)
 		os.Exit(2)
 	}
-	for release := range strings.SplitSeq(*commits, ",") {
-		changes, err := run(*root, release, selected)
-		if err != nil {
-			fmt.Fprintln(os.Stderr, "compat:", err)
-			os.Exit(2)
-		}
-		if len(changes) > 0 {
-			fmt.Printf("%s\n\n%d changes since %s; see docs/upgrading.md for the policy, and tools/compat/added.txt for new names\n",
-				strings.Join(changes, "\n"), len(changes), release)
-			os.Exit(1)
-		}
-		fmt.Println("no incompatible changes since", release)
-		selected = slices.DeleteFunc(selected, func(c check) bool { return c.name == "additions" })
+	if len(changes) == 0 {
+		fmt.Println("the changelog names every incompatible change since", *release)
+		return
 	}
+	for _, c := range changes {
+		fmt.Printf("`%s`\t%s\n", c.name, c.text)
+	}
+	fmt.Printf("\n%d incompatible changes since %s.\n", len(changes), *release)
+	fmt.Println("Undo each one, or give its upgrade step and its name in the next version's section of CHANGELOG.md.")
+	os.Exit(1)
 }
 
-func run(root, release string, selected []check) ([]string, error) {
+func run(root, release string) ([]change, error) {
 	current, err := filepath.Abs(root)
 	if err != nil {
 		return nil, err
@@ -82,9 +66,14 @@ func run(root, release string, selected []check) ([]string, error) {
 	}
 	defer os.RemoveAll(released)
 	if err := export(current, release, released); err != nil {
-		return nil, fmt.Errorf("export commit %s (a shallow clone does not have it): %w", release, err)
+		return nil, fmt.Errorf("export commit %q (a shallow clone does not have it): %w", release, err)
 	}
-	var changes []string
+	return compare(released, current, checks())
+}
+
+// compare returns the incompatible changes between two source trees that the changelog does not name.
+func compare(released, current string, selected []check) ([]change, error) {
+	var changes []change
 	for _, c := range selected {
 		found, err := c.run(released, current)
 		if err != nil {
@@ -92,7 +81,7 @@ func run(root, release string, selected []check) ([]string, error) {
 		}
 		changes = append(changes, found...)
 	}
-	return withoutExceptions(changes, exceptions+"\n"+added), nil
+	return withoutAnnounced(changes, released, current)
 }
 
 // export writes the files of a commit to dir.
@@ -103,12 +92,6 @@ func export(repository, commit, dir string) error {
 	}
 	_, err := output(dir, "tar", "-xf", archive)
 	return err
-}
-
-// withoutExceptions removes the changes that appear as a whole line in list.
-func withoutExceptions(changes []string, list string) []string {
-	allowed := strings.Split(list, "\n")
-	return slices.DeleteFunc(changes, func(change string) bool { return slices.Contains(allowed, change) })
 }
 
 // output runs a program in dir and returns its standard output.
@@ -130,14 +113,12 @@ func environment() []string {
 	return append(env, "GOWORK=off")
 }
 
-// A set holds descriptions of released items, such as "flag moldau start --data string".
-type set map[string]bool
-
-const removedSuffix = ": removed or changed"
+// A set maps the descriptions of items, such as "flag moldau start --data with a value", to their names.
+type set map[string]string
 
 // removed extracts a set from each of two inputs, and lists the items that only the first one has.
 // An empty first set is an error, because it means that the extraction is broken.
-func removed(released, current string, extract func(string) (set, error)) ([]string, error) {
+func removed(released, current string, extract func(string) (set, error)) ([]change, error) {
 	before, err := extract(released)
 	if err != nil {
 		return nil, err
@@ -149,12 +130,11 @@ func removed(released, current string, extract func(string) (set, error)) ([]str
 	if err != nil {
 		return nil, err
 	}
-	var changes []string
-	for item := range before {
-		if !after[item] {
-			changes = append(changes, item+removedSuffix)
+	var changes []change
+	for _, item := range slices.Sorted(maps.Keys(before)) {
+		if _, remains := after[item]; !remains {
+			changes = append(changes, change{before[item], item + ": removed or changed"})
 		}
 	}
-	slices.Sort(changes)
 	return changes, nil
 }

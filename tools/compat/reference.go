@@ -1,32 +1,42 @@
 package main
 
 import (
-	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 )
 
-// compareReferences compares the broker's properties and metrics. It reads them from the generated
-// reference pages, which other tests keep equal to the code.
-func compareReferences(released, current string) ([]string, error) {
-	properties, err := removed(released, current, propertiesOf)
-	if err != nil {
-		return nil, err
+// compareReferences compares the broker's properties, metrics, log events and alerts. It reads them
+// from the reference pages, which other tests keep equal to the code.
+func compareReferences(released, current string) ([]change, error) {
+	var changes []change
+	for _, extract := range []func(root string) (set, error){
+		propertiesOf, metricsOf, headingsOf("log-events.md", "log event"), headingsOf("alerts.md", "alert"),
+	} {
+		found, err := removed(released, current, extract)
+		if err != nil {
+			return nil, err
+		}
+		changes = append(changes, found...)
 	}
-	metrics, err := removed(released, current, metricsOf)
-	return append(properties, metrics...), err
+	return changes, nil
 }
+
+var (
+	propertyName = regexp.MustCompile(`^[a-z][a-z0-9_-]*(\.[a-z0-9_-]+)+$`)
+	metricName   = regexp.MustCompile(`^(kafka|moldau)_[a-z0-9_]+$`)
+	word         = regexp.MustCompile(`\w+`)
+)
+
+func referencePage(root, name string) string { return filepath.Join(root, "docs", "reference", name) }
 
 // propertiesOf returns the names of the broker and topic properties.
 func propertiesOf(root string) (set, error) {
-	rows, err := tableRows(root, "configuration.md")
+	rows, err := tableRows(referencePage(root, "configuration.md"))
 	items := set{}
 	for _, row := range rows {
-		if propertyName.MatchString(row[0]) {
-			items["property "+row[0]] = true
+		if name := strings.Trim(row[0], "`"); propertyName.MatchString(name) {
+			items["property "+name] = name
 		}
 	}
 	return items, err
@@ -34,36 +44,29 @@ func propertiesOf(root string) (set, error) {
 
 // metricsOf returns the broker's metrics with their types and labels.
 func metricsOf(root string) (set, error) {
-	rows, err := tableRows(root, "metrics.md")
+	rows, err := tableRows(referencePage(root, "metrics.md"))
 	items := set{}
 	for _, row := range rows {
-		if len(row) < 3 || !metricName.MatchString(row[0]) {
+		name := strings.Trim(row[0], "`")
+		if len(row) < 3 || !metricName.MatchString(name) {
 			continue
 		}
-		items["metric "+row[0]+" of type "+row[1]] = true
+		items["metric "+name+" of type "+row[1]] = name
 		for _, label := range word.FindAllString(row[2], -1) {
-			items["metric "+row[0]+" with label "+label] = true
+			items["metric "+name+" with label "+label] = name
 		}
 	}
 	return items, err
 }
 
-var word = regexp.MustCompile(`\w+`)
-
-// tableRows returns the cells of all table rows of a reference page, without backquotes.
-func tableRows(root, page string) (rows [][]string, err error) {
-	text, err := os.ReadFile(filepath.Join(root, "docs", "reference", page))
-	if errors.Is(err, fs.ErrNotExist) { // the release has these pages directly in docs
-		text, err = os.ReadFile(filepath.Join(root, "docs", page))
-	}
-	for line := range strings.Lines(string(text)) {
-		if rest, ok := strings.CutPrefix(line, "|"); ok {
-			cells := strings.Split(rest, "|")
-			for i := range cells {
-				cells[i] = strings.Trim(cells[i], " `\n")
-			}
-			rows = append(rows, cells)
+// headingsOf returns a function that reads a page with one third-level heading for each item.
+func headingsOf(page, kind string) func(root string) (set, error) {
+	return func(root string) (set, error) {
+		byHeading, err := sections(referencePage(root, page), "###")
+		items := set{}
+		for name := range byHeading {
+			items[kind+" "+name] = name
 		}
+		return items, err
 	}
-	return rows, err
 }

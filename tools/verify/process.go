@@ -25,7 +25,7 @@ func changesSteps(assignment string) bool {
 		"MAKEFLAGS", "MAKEOVERRIDES", "MFLAGS", "ONLY", "REWRITE", "KSQL_FILES", "KSQL_CASES",
 		"SEED", "SEEDS", "SCENARIO", "DURATION", "ENGINE", "OPTIONS", "PLANT", "FILE",
 		"HEAVY_TESTS", "REQUIRE_PEERS", "PEER_SKIPS", "MOLDAU_CHAOS_DURATION", "MOLDAU_OPERATOR_BINARY",
-		"SAMPLE", "PLANTS", "LATEST", "KAFKA_TESTS_PART",
+		"SAMPLE", "PLANTS", "KAFKA_TESTS_PART",
 		// Only the step of an outside suite gets its variable, so that no other step repeats the suite.
 		"KARAPACE_SOURCE", "KAFKA_REST_OPENAPI", "DEBEZIUM_EXAMPLES", "STRIMZI_EXAMPLES",
 	}, name)
