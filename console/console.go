@@ -126,7 +126,7 @@ func run(ctx context.Context, h *service.Host) error {
 		}
 	}()
 	mux.Handle("/api/", handler)
-	mux.Handle("/", web.HandlerAt(h.Settings.Text("moldau.console.url")))
+	mux.Handle("/", web.Handler(h.Settings.Text("moldau.console.url")))
 	h.Ready()
 	return h.Serve(ctx, mux)
 }

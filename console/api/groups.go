@@ -149,7 +149,7 @@ func resetOffsets(r *request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if target.Value, err = records.ParseTimeIn(params.At, zone); err != nil {
+		if target.Value, err = records.ParseTime(params.At, zone); err != nil {
 			return nil, badRequest(err.Error())
 		}
 	}

@@ -82,7 +82,7 @@ func (a *API) query(r *request, reader *records.Reader) (q records.Query, err er
 		q.Live, q.NewPartitions = true, partition < 0
 	case "oldest":
 	case "time":
-		if fromTime, err = records.ParseTimeIn(params.Get("at"), zone); err != nil {
+		if fromTime, err = records.ParseTime(params.Get("at"), zone); err != nil {
 			return q, badRequest(err.Error())
 		}
 	case "offset":
@@ -93,7 +93,7 @@ func (a *API) query(r *request, reader *records.Reader) (q records.Query, err er
 		return q, badRequest(fmt.Sprintf("invalid value %q for from: must be newest, oldest, live, time or offset", from))
 	}
 	if text := params.Get("until"); text != "" {
-		if until, err = records.ParseTimeIn(text, zone); err != nil {
+		if until, err = records.ParseTime(text, zone); err != nil {
 			return q, badRequest(err.Error())
 		}
 	}

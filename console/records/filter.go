@@ -477,12 +477,8 @@ func ordered(op string, order int) bool {
 }
 
 // ParseTime parses a timestamp: either milliseconds since the Unix epoch, or a date with an
-// optional time of day.
-func ParseTime(text string) (ms int64, err error) { return ParseTimeIn(text, time.UTC) }
-
-// ParseTimeIn is like ParseTime, but reads a timestamp without an offset in the given zone instead
-// of UTC.
-func ParseTimeIn(text string, zone *time.Location) (ms int64, err error) {
+// optional time of day. A timestamp without an offset is read in the given zone.
+func ParseTime(text string, zone *time.Location) (ms int64, err error) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 		if n < 1e11 { // assume seconds; as milliseconds it would be 1973 or earlier
 			n *= 1000
@@ -496,7 +492,7 @@ func ParseTimeIn(text string, zone *time.Location) (ms int64, err error) {
 }
 
 func compareTime(get getter, op string, want token, zone *time.Location) (Filter, error) {
-	ms, err := ParseTimeIn(want.text, zone)
+	ms, err := ParseTime(want.text, zone)
 	if err != nil {
 		return nil, err
 	}

@@ -14,13 +14,10 @@ const recoveredEpochRest = RestoredEpochStep / 2
 
 // Recovered returns the image from which a single voter continues after the others were lost (ADR
 // 0084). img is that voter's metadata, which may be outdated, and term is its Raft term. The lost
-// brokers take no part in the first elections.
-func Recovered(img *metaimage.Image, term int32, voter int32, lostBrokers []int32) (*metaimage.Image, error) {
-	return RecoveredWith(img, term, voter, lostBrokers, 0)
-}
-
-// RecoveredWith is like Recovered, and also sets the random part of the new history ID.
-func RecoveredWith(img *metaimage.Image, term int32, voter int32, lostBrokers []int32, random uint64) (*metaimage.Image, error) {
+// brokers take no part in the first elections. random is the random part of the new history ID.
+func Recovered(
+	img *metaimage.Image, term int32, voter int32, lostBrokers []int32, random uint64,
+) (*metaimage.Image, error) {
 	at := metaimage.Recovery{Offset: img.Offset() + IDJump, Term: JumpEpoch(max(term, img.Epoch())), Random: random}
 	var records []metarecord.Record
 	for r := range img.Records() {

@@ -39,7 +39,7 @@ func TestRecoveryAddsLostFirstRoot(t *testing.T) {
 			}
 		}
 	}
-	img, err := Recovered(loader.Image(10, 1), 1, 1, nil)
+	img, err := Recovered(loader.Image(10, 1), 1, 1, nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

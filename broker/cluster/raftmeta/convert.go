@@ -87,11 +87,7 @@ func (st *Store) Voters() (voters []Peer, err error) {
 	return voters, nil
 }
 
-// LastEntry returns the Raft index and term of the last entry, or zeros if there is none. Like GetLog, it
-// terminates the calling goroutine if the entry is unreadable.
-func (st *Store) LastEntry() (index, term uint64) { return st.lastEntry() }
-
-// ReadLastEntry is like LastEntry, but returns the error.
+// ReadLastEntry returns the Raft index and term of the last entry, or zeros if there is none.
 func (st *Store) ReadLastEntry() (index, term uint64, err error) {
 	index, term = st.Snapshots.latestEntry()
 	last, _ := st.Log.LastIndex()

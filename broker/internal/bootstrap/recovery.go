@@ -118,7 +118,7 @@ func (f *Finder) RecoverQuorum(
 	if err != nil {
 		return nil, err
 	}
-	next, err := controller.RecoveredWith(img, int32(term), id.NodeID, r.LostBrokers, f.drawHistory(img))
+	next, err := controller.Recovered(img, int32(term), id.NodeID, r.LostBrokers, f.drawHistory(img))
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,10 @@ func moldauNode(t *testing.T, voters ...raftmeta.Peer) *memfs.FS {
 func appendEntry(t *testing.T, fsys vfs.FS, records ...metarecord.Record) {
 	const term = 6
 	store := openStore(configFor(fsys))
-	index, _ := store.LastEntry()
+	index, _, err := store.ReadLastEntry()
+	if err != nil {
+		panic(err)
+	}
 	next := must(store.Replay(clusterID)).Offset() + 1
 	b := must(metarecord.EncodeBatch(metarecord.Batch{BaseOffset: next, Epoch: term, Records: records}, 0))
 	check(t, store.Log.StoreLog(&raft.Log{Index: index + 1, Term: term, Type: raft.LogCommand, Data: append(raftmeta.AppendEntry(nil, term, next), b...)}))

@@ -19,7 +19,8 @@ func FuzzServers(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, first, second []byte) {
-		scram := NewScram(ScramSHA256, "server", func(user string) (Credential, bool) { return credential, user == "alice" })
+		find := func(user string) (Credential, bool) { return credential, user == "alice" }
+		scram := NewScram(ScramSHA256, "server", find, nil)
 		plain := NewPlain(func(user, password string) bool { return user == "alice" && password == "secret" })
 		bearer := NewBearer(func(token string) (string, error) {
 			if token != "secret" {

@@ -33,15 +33,16 @@ func TestScram(t *testing.T) {
 			t.Fatal(err)
 		}
 		find := func(user string) (Credential, bool) { return credential, user == "a,b=c" }
-		s := NewScram(mechanism, "server", find)
+		s := NewScram(mechanism, "server", find, nil)
 		if err := exchange(NewScramClient(mechanism, "a,b=c", "päss,=word", "client"), s); err != nil || s.User() != "a,b=c" {
 			t.Errorf("%s: %v, user %q", mechanism, err, s.User())
 		}
-		s = NewScram(mechanism, "server", find)
+		s = NewScram(mechanism, "server", find, nil)
 		if err := exchange(NewScramClient(mechanism, "a,b=c", "wrong", "client"), s); !errors.Is(err, ErrRefused) || s.User() != "" {
 			t.Errorf("%s with a wrong password: %v, user %q", mechanism, err, s.User())
 		}
-		if err := exchange(NewScramClient(mechanism, "nobody", "päss,=word", "client"), NewScram(mechanism, "server", find)); !errors.Is(err, ErrRefused) {
+		unknown := NewScramClient(mechanism, "nobody", "päss,=word", "client")
+		if err := exchange(unknown, NewScram(mechanism, "server", find, nil)); !errors.Is(err, ErrRefused) {
 			t.Errorf("%s for an unknown user: %v", mechanism, err)
 		}
 	}
@@ -51,7 +52,8 @@ func TestScram(t *testing.T) {
 func TestScramOfTheRFC(t *testing.T) {
 	salt := []byte{0x5b, 0x6d, 0x99, 0x68, 0x9d, 0x12, 0x35, 0x8e, 0xec, 0xa0, 0x4b, 0x14, 0x12, 0x36, 0xfa, 0x81}
 	credential, _ := Derive(ScramSHA256, "pencil", salt, 4096)
-	s := NewScram(ScramSHA256, "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0", func(string) (Credential, bool) { return credential, true })
+	find := func(string) (Credential, bool) { return credential, true }
+	s := NewScram(ScramSHA256, "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0", find, nil)
 	out, _, err := s.Step([]byte("n,,n=user,r=rOprNGfwEbeRWgbNEkqO"))
 	if err != nil || string(out) != "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096" {
 		t.Fatalf("%s, %v", out, err)
@@ -105,7 +107,8 @@ func TestMemo(t *testing.T) {
 		if err != nil || !credential.Proves(ScramSHA512, "secret") {
 			t.Fatalf("%+v: the credential is not the password's, %v", c, err)
 		}
-		s := NewScram(ScramSHA512, "server", func(string) (Credential, bool) { return credential, true })
+		find := func(string) (Credential, bool) { return credential, true }
+		s := NewScram(ScramSHA512, "server", find, nil)
 		if err := exchange(m.NewScramClient(ScramSHA512, "node", c.password, "client"), s); (err == nil) != c.right {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -87,8 +87,10 @@ type scramServer struct {
 }
 
 // NewScram returns the server side of a SCRAM exchange. nonce must be unique to this exchange.
-func NewScram(mechanism, nonce string, find func(user string) (Credential, bool)) Server {
-	return &scramServer{hash: hashOf(mechanism), find: find, nonce: nonce}
+// If the client sends the extension tokenauth=true, its user name is the ID of a delegation token,
+// and findToken supplies the credential. A nil findToken rejects all tokens.
+func NewScram(mechanism, nonce string, find, findToken func(name string) (Credential, bool)) Server {
+	return &scramServer{hash: hashOf(mechanism), find: find, findToken: findToken, nonce: nonce}
 }
 
 func (s *scramServer) User() string {

@@ -14,12 +14,6 @@ func TokenHMAC(secret, id string) []byte {
 	return m.Sum(nil)
 }
 
-// NewScramWithTokens is like NewScram, but also accepts delegation tokens. If the client sends the
-// extension tokenauth=true, its user name is a token id and findToken supplies the credential.
-func NewScramWithTokens(mechanism, nonce string, find, findToken func(name string) (Credential, bool)) Server {
-	return &scramServer{hash: hashOf(mechanism), find: find, findToken: findToken, nonce: nonce}
-}
-
 // namesToken reports whether the client's first message, "n=user,r=nonce,…", has the extension
 // tokenauth=true.
 func namesToken(bare string) bool {

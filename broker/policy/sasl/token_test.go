@@ -32,6 +32,6 @@ func lookups(message string) (got []string) {
 	find := func(kind string) func(string) (Credential, bool) {
 		return func(name string) (Credential, bool) { got = append(got, kind+" "+name); return Credential{}, false }
 	}
-	_, _, _ = NewScramWithTokens(ScramSHA256, "nonce", find("user"), find("token")).Step([]byte(message))
+	_, _, _ = NewScram(ScramSHA256, "nonce", find("user"), find("token")).Step([]byte(message))
 	return got
 }

@@ -336,7 +336,7 @@ func (l *Logins) newExchange(c *server.Conn, in *login, mechanism string) sasl.S
 	}
 	var nonce [24]byte
 	l.cfg.Entropy.Read(nonce[:])
-	return sasl.NewScramWithTokens(mechanism, base64.StdEncoding.EncodeToString(nonce[:]),
+	return sasl.NewScram(mechanism, base64.StdEncoding.EncodeToString(nonce[:]),
 		func(user string) (sasl.Credential, bool) { return l.credential(in, mechanism, user) },
 		func(id string) (sasl.Credential, bool) { return l.tokenCredential(in, mechanism, id) })
 }

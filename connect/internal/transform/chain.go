@@ -27,9 +27,6 @@ type Kind struct {
 	open func(c *sdk.Config, of part) (step, error)
 }
 
-// Find looks up a transform by its class name, with or without the package.
-func Find(class string) (*Kind, part, error) { return find(Kinds(), class, "transform") }
-
 func find(kinds []Kind, class, what string) (*Kind, part, error) {
 	name, side, _ := strings.Cut(strings.TrimSpace(class), "$")
 	for i := range kinds {

@@ -77,12 +77,3 @@ func Plan(ctx context.Context, client *kadm.Client, moves []Move, target Target)
 	}
 	return moves, nil
 }
-
-// Commits returns the offsets to commit for the moves.
-func Commits(moves []Move) kadm.Offsets {
-	commits := kadm.Offsets{}
-	for _, m := range moves {
-		commits.AddOffset(m.Topic, m.Partition, m.To, -1)
-	}
-	return commits
-}

@@ -27,12 +27,9 @@ var files embed.FS
 const policy = "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; object-src 'none'"
 
 // Handler serves the static files. Every other path serves index.html, whose modules render the
-// page for that path.
-func Handler() http.Handler { return HandlerAt("") }
-
-// HandlerAt is like Handler, for a console that browsers reach at the given URL. If the URL is
-// empty, each request determines it.
-func HandlerAt(url string) http.Handler {
+// page for that path. url is the address at which browsers reach the console. If it is empty, each
+// request determines it.
+func Handler(url string) http.Handler {
 	static, err := fs.Sub(files, "static")
 	if err != nil {
 		panic(err) // the directory is embedded in the binary

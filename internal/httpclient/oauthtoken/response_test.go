@@ -1,4 +1,4 @@
-package oauth
+package oauthtoken
 
 import (
 	"strings"
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestParseGrant(t *testing.T) {
+func TestParseLifetimesAndFailures(t *testing.T) {
 	for body, want := range map[string]time.Duration{
 		`{"access_token":"t","expires_in":3599}`:                3599 * time.Second,
 		`{"access_token":"t","expires_in":"3599"}`:              3599 * time.Second,
@@ -19,7 +19,8 @@ func TestParseGrant(t *testing.T) {
 		"\ufeff" + `{"access_token":"t"}`:                       0,
 		"access_token=t&token_type=bearer&expires_in=60" + "\n": time.Minute,
 	} {
-		if got, err := ParseGrant(200, []byte(body)); err != nil || got != (Grant{"t", want}) {
+		got, err := Request{}.Parse(Response{Status: 200, Body: []byte(body)})
+		if err != nil || got.Token != "t" || got.Lifetime != want {
 			t.Errorf("%s: got %v, %v", body, got, err)
 		}
 	}
@@ -33,7 +34,8 @@ func TestParseGrant(t *testing.T) {
 		{200, `{"access_token":{}}`, "no token"},
 		{200, `<html>Sign in</html>`, "no token"},
 	} {
-		if _, err := ParseGrant(c.status, []byte(c.body)); err == nil || !strings.Contains(err.Error(), c.want) {
+		_, err := Request{}.Parse(Response{Status: c.status, Body: []byte(c.body)})
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%d %s: got %v", c.status, c.body, err)
 		}
 	}
