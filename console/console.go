@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/console/internal/usage"
 	"github.com/moldau/moldau/console/internal/web"
 	"github.com/moldau/moldau/console/watch"
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde"
 )
@@ -148,11 +149,15 @@ func newSignIn(h *service.Host) (*signin.Door, error) {
 			Claim: s.Text("moldau.console.oidc.claim"), HTTP: h.HTTP(), Clock: h.Clock,
 		}
 		if file := s.Text("moldau.console.oidc.client.secret.file"); file != "" {
-			text, err := h.ReadFile(file)
+			raw, err := h.ReadFile(file)
+			var text string
+			if err == nil {
+				text, err = textfile.Decode(raw)
+			}
 			if err != nil {
 				return nil, fmt.Errorf("setting moldau.console.oidc.client.secret.file: %w", err)
 			}
-			c.Provider.Secret = strings.TrimSpace(string(text))
+			c.Provider.Secret = strings.TrimSpace(text)
 		}
 	}
 	if method == "NONE" {

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
 // testdata/encrypted.sh generates the files of these tests.
@@ -17,7 +19,7 @@ func fixture(t testing.TB, name string) []byte {
 }
 
 func TestEveryKeyEncryption(t *testing.T) {
-	all := blocks(fixture(t, "encrypted.pem"))
+	all := pemfile.Blocks(fixture(t, "encrypted.pem"))
 	if len(all) != 19 {
 		t.Fatalf("got %d blocks, want a certificate and 18 keys", len(all))
 	}

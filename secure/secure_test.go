@@ -16,6 +16,8 @@ import (
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
 // files returns a Source with in-memory properties and files.
@@ -194,7 +196,7 @@ func TestKubernetesSecret(t *testing.T) {
 	secret := map[string][]byte{}
 	renew := func() {
 		_, node := issued(t)
-		for _, block := range blocks(node) {
+		for _, block := range pemfile.Blocks(node) {
 			name := "/s/tls.key"
 			if block.Type == "CERTIFICATE" {
 				name = "/s/tls.crt"

@@ -18,6 +18,7 @@ import (
 	"github.com/youmark/pkcs8"
 	"software.sslmate.com/src/go-pkcs12"
 
+	"github.com/moldau/moldau/internal/security/pemfile"
 	"github.com/moldau/moldau/secure/internal/jks"
 	"github.com/moldau/moldau/secure/internal/pbe"
 )
@@ -38,14 +39,21 @@ func (s Source) text(setting string) string {
 	return text
 }
 
+// asn1Sequence is the first byte of every PKCS12 file.
+const asn1Sequence = 0x30
+
+var errUnknownKind = errors.New("the file is not in PKCS12, JKS or PEM format: if it is PEM text, save it as UTF-8")
+
 // kind detects a keystore's format from its contents, regardless of the configured type. Users
-// often configure JKS for a PKCS12 file, which Java accepts.
+// often configure JKS for a PKCS12 file, which Java accepts. It returns "" for an unknown format.
 func kind(b []byte) string {
 	switch {
 	case jks.Is(b):
 		return "JKS"
 	case bytes.Contains(b, []byte("-----BEGIN ")): // openssl can write a lot of text before the first block
 		return "PEM"
+	case !bytes.HasPrefix(b, []byte{asn1Sequence}):
+		return ""
 	}
 	return "PKCS12"
 }
@@ -80,8 +88,10 @@ func (s Source) keyPairs() ([]tls.Certificate, error) {
 		}
 	case "JKS":
 		pairs, err = s.fromJKS(b)
-	default:
+	case "PKCS12":
 		pairs, err = s.fromPKCS12(b)
+	default:
+		err = errUnknownKind
 	}
 	if err != nil {
 		return nil, fmt.Errorf("ssl.keystore.location %s: %w", file, err)
@@ -92,13 +102,13 @@ func (s Source) keyPairs() ([]tls.Certificate, error) {
 // readKeystore reads a keystore file. In a mounted Kubernetes TLS secret, tls-combined.pem is an
 // optional concatenation of tls.key and tls.crt, so those files replace it if it is missing.
 func (s Source) readKeystore(file string) ([]byte, error) {
-	b, err := s.Read(file)
+	b, err := pemfile.ReadWith(s.Read, file)
 	dir, combined := strings.CutSuffix(file, "/tls-combined.pem")
 	if !combined || !errors.Is(err, fs.ErrNotExist) {
 		return b, err
 	}
-	key, keyErr := s.Read(dir + "/tls.key")
-	chain, chainErr := s.Read(dir + "/tls.crt")
+	key, keyErr := pemfile.ReadWith(s.Read, dir+"/tls.key")
+	chain, chainErr := pemfile.ReadWith(s.Read, dir+"/tls.crt")
 	if pairErr := cmp.Or(keyErr, chainErr); pairErr != nil {
 		return nil, fmt.Errorf("%w, and tls.key with tls.crt cannot replace it: %w", err, pairErr)
 	}
@@ -124,23 +134,9 @@ func inline(text string) string {
 	}
 }
 
-// blocks returns the blocks of a PEM file. It tolerates a byte order mark from a Windows editor,
-// and a missing line break between concatenated files.
-func blocks(b []byte) (all []*pem.Block) {
-	b = bytes.ReplaceAll(b, []byte("\ufeff"), nil)
-	b = bytes.ReplaceAll(b, []byte("-----BEGIN "), []byte("\n-----BEGIN "))
-	for {
-		var block *pem.Block
-		if block, b = pem.Decode(b); block == nil {
-			return all
-		}
-		all = append(all, block)
-	}
-}
-
 func (s Source) fromPEM(b []byte) (*tls.Certificate, error) {
 	var pair tls.Certificate
-	for _, block := range blocks(b) {
+	for _, block := range pemfile.Blocks(b) {
 		switch {
 		case block.Type == "CERTIFICATE":
 			pair.Certificate = append(pair.Certificate, block.Bytes)
@@ -311,7 +307,8 @@ func (s Source) trusted() (*x509.CertPool, error) {
 			return nil, nil
 		}
 		var err error
-		if b, err = s.Read(file); err != nil {
+		b, err = pemfile.ReadWith(s.Read, file)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		name += " " + file
@@ -321,15 +318,17 @@ func (s Source) trusted() (*x509.CertPool, error) {
 	var err error
 	switch kind(b) {
 	case "PEM":
-		for _, block := range blocks(b) {
+		for _, block := range pemfile.Blocks(b) {
 			if c, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
 				add(c)
 			}
 		}
 	case "JKS":
 		err = s.trustJKS(b, add)
-	default:
+	case "PKCS12":
 		err = s.trustPKCS12(b, add)
+	default:
+		err = errUnknownKind
 	}
 	switch {
 	case err != nil:

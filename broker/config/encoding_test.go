@@ -29,24 +29,19 @@ func latin1Bytes(s string) string {
 
 // A file yields the same configuration in each encoding that editors commonly use.
 func TestSavedByEditors(t *testing.T) {
-	for name, c := range map[string]struct {
-		text     string
-		warnings int
-	}{
-		"UTF-8":                          {savedText, 0},
-		"Windows":                        {strings.ReplaceAll(savedText, "\n", "\r\n"), 0},
-		"old Macs":                       {strings.ReplaceAll(savedText, "\n", "\r"), 0},
-		"UTF-8 with a mark":              {"\ufeff" + savedText, 0},
-		"UTF-16, as Windows has it":      {utf16Bytes("\ufeff"+strings.ReplaceAll(savedText, "\n", "\r\n"), binary.LittleEndian), 0},
-		"UTF-16, big-endian":             {utf16Bytes("\ufeff"+savedText, binary.BigEndian), 0},
-		"UTF-16 without a mark":          {utf16Bytes(savedText, binary.LittleEndian), 0},
-		"UTF-16BE without a mark":        {utf16Bytes(savedText, binary.BigEndian), 0},
-		"Latin-1":                        {latin1Bytes(savedText), 1},
-		"Latin-1 in a comment, else not": {strings.Replace(savedText, "Größe", latin1Bytes("Größe"), 1), 0},
+	windows := strings.ReplaceAll(savedText, "\n", "\r\n")
+	for name, text := range map[string]string{
+		"UTF-8":                     savedText,
+		"Windows":                   windows,
+		"old Macs":                  strings.ReplaceAll(savedText, "\n", "\r"),
+		"UTF-8 with a mark":         "\ufeff" + savedText,
+		"UTF-16, as Windows has it": utf16Bytes("\ufeff"+windows, binary.LittleEndian),
+		"UTF-16, big-endian":        utf16Bytes("\ufeff"+savedText, binary.BigEndian),
+		"Latin-1 only in a comment": strings.Replace(savedText, "Größe", latin1Bytes("Größe"), 1),
 	} {
-		properties, warnings, err := ParseProperties("f", strings.NewReader(c.text))
-		if err != nil || len(warnings) != c.warnings {
-			t.Errorf("%s: %v, warnings %q", name, err, warnings)
+		properties, err := ParseProperties("f", strings.NewReader(text))
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
 			continue
 		}
 		b, _, err := Load(properties)
@@ -54,25 +49,28 @@ func TestSavedByEditors(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", name, b, err)
 		}
 	}
-	_, warnings, _ := ParseProperties("f", strings.NewReader(latin1Bytes(savedText)))
-	if want := `f:4: the value of log.dirs is not UTF-8 and is read as Latin-1, as in Kafka. It reads "/data/größe". Save the file as UTF-8 to avoid ambiguity`; len(warnings) != 1 || warnings[0] != want {
-		t.Errorf("warnings %q, want %q", warnings, want)
-	}
-	if _, warnings, _ := ParseProperties("f", strings.NewReader(latin1Bytes("ssl.key.password=größe"))); len(warnings) != 1 || strings.Contains(warnings[0], "gr") {
-		t.Errorf("a password is shown, or has no warning: %q", warnings)
-	}
 }
 
 // A file whose encoding cannot be determined is rejected. The error names the file and the fix.
 func TestUnreadableFiles(t *testing.T) {
-	for text, want := range map[string]string{
-		"log.dirs=/data/gr\x9a\xa7e\n":         "f:1: this line is neither UTF-8 nor Latin-1: save the file as UTF-8", // from an older Mac
-		"\xff\xfe\x00\x00a\x00\x00\x00":        "f is saved as UTF-32: save it as UTF-8",
-		"\xff\xfea\x00b":                       "f looks like UTF-16, but ends in the middle of a character: save it as UTF-8",
-		"\xfe\xed\xfe\xed\x00\x00\x00\x02\x00": "f is not a text file: it contains zero bytes", // a Java keystore
+	const notUTF8 = ": this line is not UTF-8: save it as UTF-8 " +
+		"(Kafka reads properties as ISO 8859-1, which 'iconv -f ISO-8859-1 -t UTF-8' converts)"
+	const zero = "f: line 1 has a zero byte, so the text is UTF-16 without a byte order mark, " +
+		"UTF-32 or binary data: save it as UTF-8"
+	const broken = "f: the text starts as UTF-16, but has an incomplete or invalid character: save it as UTF-8"
+	for _, c := range []struct{ text, want string }{
+		{latin1Bytes(savedText), "f:4" + notUTF8},
+		{"log.dirs=/a,\\\n  #/gr\xf6\xdfe\n", "f:2" + notUTF8}, // a continuation line is never a comment
+		{"gr\xf6\xdfe=1", "f:1" + notUTF8},
+		{utf16Bytes(savedText, binary.LittleEndian), zero},
+		{utf16Bytes(savedText, binary.BigEndian), zero},
+		{"\xff\xfe\x00\x00a\x00\x00\x00", zero},
+		{"\xfe\xed\xfe\xed\x00\x00\x00\x02\x00", zero}, // a Java keystore
+		{"\xff\xfea\x00b", broken},
 	} {
-		if _, _, err := ParseProperties("f", strings.NewReader(text)); err == nil || err.Error() != want {
-			t.Errorf("%q: got %v, want %s", text, err, want)
+		_, err := ParseProperties("f", strings.NewReader(c.text))
+		if err == nil || err.Error() != c.want {
+			t.Errorf("%q: got %v, want %s", c.text, err, c.want)
 		}
 	}
 }
@@ -80,7 +78,7 @@ func TestUnreadableFiles(t *testing.T) {
 // An empty file is equivalent to no file.
 func TestEmptyFile(t *testing.T) {
 	for _, text := range []string{"", "\n\n", "\ufeff", "\xff\xfe", "# later\r\n"} {
-		properties, _, err := ParseProperties("f", strings.NewReader(text))
+		properties, err := ParseProperties("f", strings.NewReader(text))
 		if err != nil {
 			t.Fatalf("%q: %v", text, err)
 		}

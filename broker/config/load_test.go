@@ -14,7 +14,7 @@ import (
 // output.
 func TestLoad(t *testing.T) {
 	datadriven.RunTest(t, "testdata/load", func(t *testing.T, d *datadriven.TestData) string {
-		properties, _, err := ParseProperties("f", strings.NewReader(d.Input))
+		properties, err := ParseProperties("f", strings.NewReader(d.Input))
 		if err != nil {
 			return "error: " + err.Error() + "\n"
 		}

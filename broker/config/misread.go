@@ -8,7 +8,7 @@ import (
 
 // UseMisread makes the node keep using directories whose names version 0.1.0 decoded
 // incorrectly. That release replaced the non-ASCII letters of a Latin-1 file with U+FFFD, so
-// log.dirs=größe created the directory gr�e. The file may have been converted to UTF-8 since. holds
+// log.dirs=größe created the directory gr�e. The file has been converted to UTF-8 since. holds
 // reports whether a directory is non-empty. The caller logs the warnings.
 func (b *Broker) UseMisread(holds func(dir string) bool) (warnings []string) {
 	found := map[string]string{}

@@ -20,31 +20,22 @@ func (p *Property) position() string {
 	return (*properties.Property)(p).Place()
 }
 
-// ParseProperties reads a Kafka properties file (see properties.Parse). The warnings name the
-// values whose character encoding is uncertain.
-func ParseProperties(file string, r io.Reader) (out []Property, warnings []string, err error) {
-	parsed, doubts, err := properties.ParseSaved(file, r)
+// ParseProperties reads a Kafka properties file (see properties.Parse).
+func ParseProperties(file string, r io.Reader) (out []Property, err error) {
+	parsed, joined, err := properties.ParseSaved(file, r)
 	for _, p := range parsed {
 		out = append(out, Property(p))
 	}
 	if form, at := otherFormat(out); form != "" && err == nil {
-		return nil, nil, fmt.Errorf("%s: this looks like %s: write each property on its own line, such as node.id=1", at.position(), form)
+		return nil, fmt.Errorf("%s: this looks like %s: write each property on its own line, such as node.id=1", at.position(), form)
 	}
-	for _, j := range doubts.Joined {
+	for _, j := range joined {
 		if err == nil && swallowed(j) {
-			return nil, nil, fmt.Errorf("%s:%d: the backslash at the end of this line makes line %d, which sets %s, part of the value of %s: remove the backslash, or double it if the value ends with one",
+			return nil, fmt.Errorf("%s:%d: the backslash at the end of this line makes line %d, which sets %s, part of the value of %s: remove the backslash, or double it if the value ends with one",
 				file, j.Line.Line-1, j.Line.Line, j.Line.Name, j.Into)
 		}
 	}
-	for _, p := range doubts.Latin1 {
-		shown := ""
-		if e := table.byBroker[p.Name]; e != nil && !e.Sensitive {
-			shown = fmt.Sprintf(" It reads %q.", p.Value)
-		}
-		warnings = append(warnings, fmt.Sprintf("%s: the value of %s is not UTF-8 and is read as Latin-1, as in Kafka.%s Save the file as UTF-8 to avoid ambiguity",
-			p.Place(), p.Name, shown))
-	}
-	return out, warnings, err
+	return out, err
 }
 
 // swallowed reports whether a continuation line was meant to be a separate property. JAAS options

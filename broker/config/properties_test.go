@@ -20,7 +20,7 @@ func TestBackslashBeforeASetting(t *testing.T) {
 		"log.dirs=/data/x\\\\\nnum.partitions=3\n":                                                                       "",
 		"log.dirs=/data/x\\\n\nnum.partitions=3\n":                                                                       "",
 	} {
-		properties, _, err := ParseProperties("f", strings.NewReader(text))
+		properties, err := ParseProperties("f", strings.NewReader(text))
 		if want == "" && (err != nil || len(properties) == 0) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s\ngot %v, want %q", text, err, want)
 		}

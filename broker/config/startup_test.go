@@ -22,7 +22,7 @@ func TestWarningsAtStart(t *testing.T) {
 		plain + jaas + " user_a=b;\n": "",
 		plain + jaas + ";\nsasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n": "",
 	} {
-		properties, _, err := ParseProperties("f", strings.NewReader(text))
+		properties, err := ParseProperties("f", strings.NewReader(text))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -55,7 +55,7 @@ func TestMistakenValues(t *testing.T) {
 		"log.dirs=/x ; where\n":                  "put comments on their own line",
 		"process.roles=broker,controller\ncontroller.quorum.bootstrap.servers=localhost:9092\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n": "localhost:9092, which is this node's client listener",
 	} {
-		properties, _, err := ParseProperties("f", strings.NewReader(text))
+		properties, err := ParseProperties("f", strings.NewReader(text))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -224,7 +224,7 @@ func TestSecurityPropertiesOfBrokers(t *testing.T) {
 				if err != nil {
 					return nil, err
 				}
-				given, _, err := config.ParseProperties(path, strings.NewReader(string(text)))
+				given, err := config.ParseProperties(path, strings.NewReader(string(text)))
 				if err != nil {
 					return nil, err
 				}

@@ -2,12 +2,14 @@ package worker
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/java/properties"
 )
 
@@ -86,13 +88,23 @@ func (s *Secrets) find(provider, path, key string) (string, error) {
 			return "", fmt.Errorf("%q is not a valid file name within a directory", key)
 		}
 		text, err := s.ReadAllowed(filepath.Join(path, key))
-		return strings.TrimSuffix(string(text), "\n"), err
+		if err != nil {
+			return "", err
+		}
+		value, err := textfile.Decode(text)
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", filepath.Join(path, key), err)
+		}
+		return strings.TrimSuffix(strings.TrimSuffix(value, "\n"), "\r"), nil
 	case "file":
 		text, err := s.ReadAllowed(path)
 		if err != nil {
 			return "", err
 		}
 		all, err := properties.Parse(path, bytes.NewReader(text))
+		if errors.Is(err, textfile.ErrEncoding) {
+			return "", err
+		}
 		if err != nil {
 			return "", fmt.Errorf("%s is not a valid properties file", path)
 		}

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/jaas"
 )
@@ -100,11 +101,7 @@ func (p *passwordFile) readJAAS(config, section string) error {
 	if err != nil {
 		return err
 	}
-	text, err := properties.Decode(b)
-	if err != nil {
-		return err
-	}
-	sections, err := jaas.Sections(text)
+	sections, err := jaas.Sections(b)
 	if err != nil {
 		return err
 	}
@@ -136,6 +133,9 @@ func (p *passwordFile) read() (map[string]storedPassword, error) {
 		return nil, err
 	}
 	lines, err := properties.Parse(p.name, bytes.NewReader(b))
+	if errors.Is(err, textfile.ErrEncoding) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, errors.New("not a valid properties file") // the cause could quote a password
 	}

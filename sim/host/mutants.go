@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/sim/internal/engine"
 	"github.com/moldau/moldau/sim/internal/mutant"
 	"github.com/moldau/moldau/sim/internal/scenario"
@@ -122,7 +123,10 @@ func mutantIDs(only string) (ids []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		only = strings.TrimPrefix(string(text), "\ufeff")
+		only, err = textfile.Decode(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
 	}
 	for line := range strings.Lines(only) {
 		line, _, _ = strings.Cut(line, "#")

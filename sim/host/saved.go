@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"flag"
 	"fmt"
@@ -10,6 +9,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // replaySuffix ends the name of the directory of a run of a scenario file. The run must not replace
@@ -42,7 +43,10 @@ func readScenario(path string) (saved savedRun, err error) {
 	if err != nil {
 		return saved, err
 	}
-	err = json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &saved, json.RejectUnknownMembers(true))
+	decoded, err := textfile.Decode(text)
+	if err == nil {
+		err = json.Unmarshal([]byte(decoded), &saved, json.RejectUnknownMembers(true))
+	}
 	if err != nil {
 		return saved, fmt.Errorf("%s is not a scenario file: %w", path, err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/secure/oauth"
 )
@@ -33,7 +34,14 @@ func tokenCheckers(cfg *config.Broker) (func(listener, token string) (string, ac
 			read.Now = time.Now
 			read.Get = func(url string) ([]byte, error) { return httpclient.GetDocument(context.Background(), client, url) }
 			if file, err := url.Parse(read.KeysURL); err == nil && file.Scheme == "file" { // only the configuration may name a file, never a provider
-				read.Get = func(string) ([]byte, error) { return os.ReadFile(cmp.Or(file.Opaque, file.Path)) }
+				read.Get = func(string) ([]byte, error) {
+					raw, err := os.ReadFile(cmp.Or(file.Opaque, file.Path))
+					if err != nil {
+						return nil, err
+					}
+					text, err := textfile.Decode(raw)
+					return []byte(text), err
+				}
 			}
 			all[l.Name], err = oauth.New(read)
 		}

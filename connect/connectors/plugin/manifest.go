@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -13,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 const (
@@ -64,7 +64,11 @@ func readManifest(path string) (*manifest, error) {
 	if len(text) > manifestBytesMax {
 		return nil, fmt.Errorf("the manifest is larger than %d bytes", manifestBytesMax)
 	}
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	decoded, err := textfile.Decode(text)
+	if err != nil {
+		return nil, err
+	}
+	text = []byte(decoded)
 	var version struct{ Protocol int } // read first, because another version may have other fields
 	if err := json.Unmarshal(text, &version); err != nil {
 		return nil, fmt.Errorf("the manifest is not a valid JSON object in UTF-8: %w", err)

@@ -8,12 +8,18 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // Parse reads a value in any mode of Extended JSON. Like the Java driver, it also accepts names
 // without quotes, single quotes, /patterns/, and constructors such as ObjectId("…").
 func Parse(text string) (Value, error) {
-	p := parser{text: strings.TrimPrefix(text, "\ufeff")}
+	text, err := textfile.ToUTF8(text) // a record can be the first line of a file
+	if err != nil {
+		return Value{}, err
+	}
+	p := parser{text: text}
 	v, err := p.value(0)
 	if p.peek(); err == nil && p.at < len(p.text) {
 		err = errors.New("unexpected text after the value")

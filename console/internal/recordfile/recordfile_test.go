@@ -53,7 +53,7 @@ func TestReadFileVariants(t *testing.T) {
 		"\xff\xfev\x00a\x00l\x00u\x00e\x00\n\x00\r\x01": "null<č>",
 		"key,value\na,one, two\n":                       "error: line 2 has a cell in column 3",
 		"key,value\na,\"1\n\n2\"\nb,\"open\nc,3\n":      "error: line 5 has an unterminated quote",
-		"key,value\na,caf\xe9\n":                        "error: line 2 is not in UTF-8",
+		"key,value\na,caf\xe9\n":                        "error: line 2 is not UTF-8",
 		"key,value,value\na,1,2\n":                      "error: duplicate column",
 		"id,name\n1,tea\n":                              "error: the file has no header row",
 		"key,value\n":                                   "error: the file has no messages",

@@ -3,12 +3,12 @@ package clikit
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
 // fileBrokers returns the brokers that the file of --command-config names, or "".
@@ -91,7 +91,7 @@ func fromLibrdkafka(list []properties.Property) (translated []properties.Propert
 				continue
 			}
 		case "ssl.certificate.location", "ssl.key.location":
-			pem, err := os.ReadFile(set[p.Name])
+			pem, err := pemfile.Read(set[p.Name])
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", p.Place(), err)
 			}

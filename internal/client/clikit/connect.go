@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/internal/security/providers"
@@ -156,7 +157,11 @@ func ReadPassword(file string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read the password: %w", err)
 	}
-	line, _, _ := strings.Cut(string(b), "\n")
+	text, err := textfile.Decode(b)
+	if err != nil {
+		return "", fmt.Errorf("read the password: %s: %w", file, err)
+	}
+	line, _, _ := strings.Cut(text, "\n")
 	if line = strings.TrimSuffix(line, "\r"); line == "" {
 		return "", fmt.Errorf("read the password: the first line of %s is empty", file)
 	}

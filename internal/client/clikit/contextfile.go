@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/moldau/moldau/internal/codec/textenc"
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // Context is a named cluster, with its credentials and the addresses of its services. Its fields
@@ -76,17 +76,18 @@ func (a *App) contextsPath() string {
 }
 
 func (f *ContextFile) decode(in io.Reader) error {
-	in, err := textenc.NewReader(in, 4096)
+	raw, err := io.ReadAll(io.LimitReader(in, contextFileBytesMax+1))
 	if err != nil {
 		return err
 	}
-	text, err := io.ReadAll(io.LimitReader(in, contextFileBytesMax+1))
-	switch {
-	case err != nil || len(bytes.TrimSpace(text)) == 0:
-		return err
-	case len(text) > contextFileBytesMax:
+	if len(raw) > contextFileBytesMax {
 		return errors.New("the file is larger than 1 MiB")
 	}
+	decoded, err := textfile.Decode(raw)
+	if err != nil || strings.TrimSpace(decoded) == "" {
+		return err
+	}
+	text := []byte(decoded)
 	if invalid := (*json.SyntaxError)(nil); errors.As(json.Unmarshal(text, new(any)), &invalid) {
 		return fmt.Errorf("line %d: %w", 1+bytes.Count(text[:invalid.Offset], []byte("\n")), invalid)
 	}

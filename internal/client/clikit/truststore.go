@@ -3,9 +3,10 @@ package clikit
 import (
 	"encoding/base64"
 	"encoding/pem"
-	"os"
 	"regexp"
 	"strings"
+
+	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
 // SelectsCluster reports whether a flag, a variable, a context or a client file names the brokers.
@@ -25,7 +26,8 @@ func (a *App) Truststore() (certificates []byte, configured bool, err error) {
 	}
 	text := []byte(set["ssl.truststore.certificates"])
 	if file := set["ssl.truststore.location"]; len(text) == 0 && file != "" {
-		if text, err = os.ReadFile(file); err != nil {
+		text, err = pemfile.Read(file)
+		if err != nil {
 			return nil, true, err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/httpclient"
 )
 
@@ -62,7 +63,11 @@ func Temporary(err error) bool {
 // Parse parses the response to r, as RFC 6749 defines it in section 5. It also accepts two common
 // deviations: expires_in as a string, and a form-encoded body.
 func (r Request) Parse(resp Response) (Grant, error) {
-	field := fieldsOf(bytes.TrimPrefix(resp.Body, []byte("\ufeff")))
+	body, err := textfile.ToUTF8(resp.Body)
+	if err != nil {
+		return Grant{}, &Error{Status: resp.Status, Header: resp.Header, Reason: "the response is not valid text"}
+	}
+	field := fieldsOf(body)
 	grant := Grant{Token: field(cmp.Or(r.TokenField, "access_token")), Field: field, Header: resp.Header}
 	if resp.Status/100 != 2 || grant.Token == "" {
 		e := &Error{Status: resp.Status, Header: resp.Header}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // Limits of a properties file.
@@ -31,17 +33,12 @@ func (p *Property) Place() string { return fmt.Sprintf("%s:%d", p.File, p.Line) 
 // # and !, the separators =, : and white space, backslash and \uXXXX escapes, and continuation
 // lines. It returns the properties in file order, including duplicates. Errors name the file.
 //
-// The text may be UTF-8 or UTF-16. A line that is neither is decoded as Latin-1, which Java uses
-// for all lines.
+// The text must be UTF-8, or UTF-16 with a byte order mark. Only comments may contain other bytes,
+// because a wrong guess about a value such as log.dirs would hide the data. An error about the
+// encoding wraps [textfile.ErrEncoding], and does not quote the file.
 func Parse(file string, r io.Reader) ([]Property, error) {
 	out, _, err := ParseSaved(file, r)
 	return out, err
-}
-
-// Doubts lists the parts of a file that may not mean what their author intended.
-type Doubts struct {
-	Latin1 []Property // properties that were decoded as Latin-1
-	Joined []Joined
 }
 
 // Joined is a continuation line that looks like a separate property.
@@ -50,41 +47,42 @@ type Joined struct {
 	Line Property
 }
 
-// ParseSaved is like Parse, and also returns the doubtful parts of the file.
-func ParseSaved(file string, r io.Reader) (out []Property, doubts Doubts, err error) {
+// latin1Remedy explains how to convert a file that was written for Java.
+const latin1Remedy = "Kafka reads properties as ISO 8859-1, which 'iconv -f ISO-8859-1 -t UTF-8' converts"
+
+// ParseSaved is like Parse, and also returns the continuation lines that may be unintended.
+func ParseSaved(file string, r io.Reader) (out []Property, joined []Joined, err error) {
 	text, err := io.ReadAll(io.LimitReader(r, lenMax+1))
 	if err != nil {
-		return nil, doubts, fmt.Errorf("read %s: %w", file, err)
+		return nil, nil, fmt.Errorf("read %s: %w", file, err)
 	}
 	if len(text) > lenMax {
-		return nil, doubts, fmt.Errorf("%s is longer than %d bytes", file, lenMax)
+		return nil, nil, fmt.Errorf("%s is longer than %d bytes", file, lenMax)
 	}
-	decoded, err := Decode(text)
+	decoded, err := textfile.DecodeLenient(text)
 	if err != nil {
-		return nil, doubts, fmt.Errorf("%s %w", file, err)
+		return nil, nil, fmt.Errorf("%s: %w", file, err)
 	}
 	p := reader{rest: decoded}
 	for {
 		line, number, ok := p.logicalLine()
 		if !ok {
-			return out, doubts, nil
+			return out, joined, nil
+		}
+		if p.invalidLine > 0 {
+			const format = "%s:%d: this line is not UTF-8: %w (%s)"
+			return nil, nil, fmt.Errorf(format, file, p.invalidLine, textfile.ErrEncoding, latin1Remedy)
 		}
 		property := Property{Line: number, File: file}
 		if err := property.read(line); err != nil {
-			return nil, doubts, err
+			return nil, nil, err
 		}
 		for _, line := range p.joined {
 			line.File = file
-			doubts.Joined = append(doubts.Joined, Joined{Into: property.Name, Line: line})
-		}
-		if p.latin1 {
-			if !property.plausibleLatin1() {
-				return nil, doubts, fmt.Errorf("%s: this line is neither UTF-8 nor Latin-1: save the file as UTF-8", property.Place())
-			}
-			doubts.Latin1 = append(doubts.Latin1, property)
+			joined = append(joined, Joined{Into: property.Name, Line: line})
 		}
 		if len(out) == countMax {
-			return nil, doubts, fmt.Errorf("%s has more than %d properties", file, countMax)
+			return nil, nil, fmt.Errorf("%s has more than %d properties", file, countMax)
 		}
 		out = append(out, property)
 	}
@@ -103,18 +101,17 @@ func (p *Property) read(line string) (err error) {
 }
 
 type reader struct {
-	rest   string
-	line   int        // number of the last line read
-	latin1 bool       // the last property's line is not valid UTF-8
-	joined []Property // its continuation lines that look like name=value, even if commented out
+	rest        string
+	line        int        // number of the last line read
+	invalidLine int        // the first line of the last property that is not valid UTF-8, or 0
+	joined      []Property // its continuation lines that look like name=value, even if commented out
 }
 
-// naturalLine reads one line and converts it to UTF-8.
+// naturalLine reads one line, and records whether it is valid UTF-8.
 func (p *reader) naturalLine() (string, bool) {
 	line, ok := p.cutLine()
-	if !utf8.ValidString(line) {
-		p.latin1 = true
-		line = latin1(line)
+	if p.invalidLine == 0 && !utf8.ValidString(line) {
+		p.invalidLine = p.line
 	}
 	return line, ok
 }
@@ -143,7 +140,8 @@ func (p *reader) cutLine() (string, bool) {
 // first line.
 func (p *reader) logicalLine() (string, int, bool) {
 	for {
-		p.latin1, p.joined = false, nil
+		p.invalidLine = 0
+		p.joined = nil
 		line, ok := p.naturalLine()
 		if !ok {
 			return "", 0, false

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/httpclient"
 )
 
@@ -36,5 +37,6 @@ func ReadFile(path string) (string, error) {
 	if err != nil {
 		return "", errors.New("the file is too large")
 	}
-	return strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")), nil
+	decoded, err := textfile.Decode(text)
+	return strings.TrimSpace(decoded), err
 }

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"unicode/utf8"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // The errors never quote the input, and a quoted value survives parsing.
@@ -15,11 +18,15 @@ func FuzzParse(f *testing.F) {
 		if all, err := ParseAll(text); err != nil && !errors.Is(err, ErrMalformed) || err == nil && len(all) == 0 {
 			t.Errorf("ParseAll: %v, %v", all, err)
 		}
-		if _, err := Sections(text); err != nil && !errors.Is(err, ErrMalformedFile) {
+		_, err := Sections([]byte(text))
+		if err != nil && !errors.Is(err, ErrMalformedFile) && !errors.Is(err, textfile.ErrEncoding) {
 			t.Errorf("Sections: %v", err)
 		}
+		if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
+			return
+		}
 		line := `M required password="` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `";`
-		sections, err := Sections("S { " + line + " };")
+		sections, err := Sections([]byte("S { " + line + " };"))
 		if err != nil {
 			t.Fatal(err)
 		}

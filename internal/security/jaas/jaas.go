@@ -8,8 +8,12 @@ package jaas
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // Login is a login module with its options.
@@ -67,7 +71,12 @@ func Of(all []Login, mechanism string) Login {
 }
 
 // Sections returns the text of each section of a file by name, for use with ParseAll.
-func Sections(file string) (map[string]string, error) {
+// It decodes the bytes of the file. Only comments may contain bytes that are not UTF-8.
+func Sections(raw []byte) (map[string]string, error) {
+	file, err := textfile.DecodeLenient(raw)
+	if err != nil {
+		return nil, err
+	}
 	r, out := reader{file}, map[string]string{}
 	for r.skip() {
 		name := r.word("{;")
@@ -76,8 +85,14 @@ func Sections(file string) (map[string]string, error) {
 		}
 		body := r.rest
 		for r.skip() && !strings.HasPrefix(r.rest, "}") {
-			if _, ok := r.login(); !ok {
+			login, ok := r.login()
+			if !ok {
 				return nil, ErrMalformedFile
+			}
+			for _, value := range login.Options {
+				if !utf8.ValidString(value) {
+					return nil, fmt.Errorf("an option in section %q is not UTF-8: %w", name, textfile.ErrEncoding)
+				}
 			}
 		}
 		out[name] = strings.TrimSpace(body[:len(body)-len(r.rest)])
@@ -103,6 +118,10 @@ func (r *reader) skip() bool {
 		switch {
 		case strings.HasPrefix(r.rest, "#"), strings.HasPrefix(r.rest, "//"):
 			end = "\n"
+			at := strings.IndexAny(r.rest, "\r\n")
+			if at >= 0 {
+				end = r.rest[at : at+1]
+			}
 		case strings.HasPrefix(r.rest, "/*"):
 			end = "*/"
 		default:

@@ -3,6 +3,8 @@ package jaas
 import (
 	"errors"
 	"testing"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 func TestParse(t *testing.T) {
@@ -23,7 +25,7 @@ func TestParse(t *testing.T) {
 
 // TestSections parses a file like those in Kafka's documentation and container image.
 func TestSections(t *testing.T) {
-	sections, err := Sections(`// the broker's
+	sections, err := Sections([]byte(`// the broker's
 KafkaServer {
     org.apache.kafka.common.security.plain.PlainLoginModule required
     username="admin" /* of the nodes */
@@ -36,7 +38,7 @@ KafkaServer {
 external.KafkaServer { M required a="b"; };
 # of ZooKeeper's time
 Client {};
-`)
+`))
 	if err != nil || len(sections) != 3 || sections["external.KafkaServer"] != `M required a="b";` {
 		t.Fatalf("%q, %v", sections, err)
 	}
@@ -53,8 +55,24 @@ Client {};
 		t.Errorf("one for all: %q", got)
 	}
 	for _, bad := range []string{"KafkaServer", "KafkaServer {", "KafkaServer { M required a=b }", `M required a="b";`, "{ }"} {
-		if _, err := Sections(bad); !errors.Is(err, ErrMalformedFile) {
+		if _, err := Sections([]byte(bad)); !errors.Is(err, ErrMalformedFile) {
 			t.Errorf("%q: %v", bad, err)
+		}
+	}
+}
+
+func TestSectionsAsSaved(t *testing.T) {
+	const login = `M required password="größe";`
+	for _, text := range []string{"\ufeffS {" + login + "};\r\n", "// Gr\xf6\xdfe\rS {" + login + "};\r"} {
+		sections, err := Sections([]byte(text))
+		if err != nil || sections["S"] != login {
+			t.Errorf("%q: got %q, %v", text, sections, err)
+		}
+	}
+	for _, text := range []string{"S { M required password=\"gr\xf6\xdfe\"; };", "S\x00{\x00}\x00"} {
+		sections, err := Sections([]byte(text))
+		if !errors.Is(err, textfile.ErrEncoding) {
+			t.Errorf("%q: got %q, %v", text, sections, err)
 		}
 	}
 }

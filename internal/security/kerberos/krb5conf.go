@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 const (
@@ -39,7 +41,7 @@ func loadProfile(h Host) (*profile, error) {
 			continue
 		}
 		if err == nil {
-			err = p.parse(h, file, string(text))
+			err = p.parse(h, file, text)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the Kerberos configuration: %w", err)
@@ -52,12 +54,16 @@ func loadProfile(h Host) (*profile, error) {
 	return p, nil
 }
 
-func (p *profile) parse(h Host, file, text string) error {
+func (p *profile) parse(h Host, file string, raw []byte) error {
 	if p.files++; p.files > includesMax {
 		return fmt.Errorf("%s: more than %d files are included", file, includesMax)
 	}
+	text, err := textfile.DecodeLenient(raw) // like MIT Kerberos, treat the values as bytes
+	if err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
 	var path []string
-	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		name, value, relation := strings.Cut(line, "=")
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
@@ -92,7 +98,7 @@ func (p *profile) include(h Host, name string, directory bool) error {
 		if err != nil {
 			return err
 		}
-		return p.parse(h, name, string(text))
+		return p.parse(h, name, text)
 	}
 	files, err := h.ReadDir(name)
 	for _, file := range files {

@@ -17,6 +17,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // A key file has one key on each line, and the last key wraps. A line is a 256-bit key in base64 or
@@ -74,7 +76,11 @@ func (f keyFile) read() ([]fileKey, error) {
 	if len(text) > fileBytesMax {
 		return nil, fmt.Errorf("%s is not a key file: it is larger than %d bytes", f, fileBytesMax)
 	}
-	return f.parse(string(bytes.TrimPrefix(text, []byte("\ufeff"))))
+	decoded, err := textfile.DecodeLenient(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f, err)
+	}
+	return f.parse(decoded)
 }
 
 func (f keyFile) parse(text string) (keys []fileKey, err error) {
@@ -143,7 +149,14 @@ func Generate(path string, add bool) (id string, err error) {
 			return "", err
 		}
 		flags, text = os.O_WRONLY|os.O_APPEND, ""
-		if old, err := os.ReadFile(path); err != nil || !bytes.HasSuffix(old, []byte("\n")) {
+		old, err := os.ReadFile(path)
+		if err != nil {
+			return "", err
+		}
+		if bytes.IndexByte(old, 0) >= 0 { // an appended line in UTF-8 would make the file unreadable
+			return "", fmt.Errorf("cannot add a key to %s, which is UTF-16: %w", path, textfile.ErrEncoding)
+		}
+		if !bytes.HasSuffix(old, []byte("\n")) {
 			text = "\n"
 		}
 	}

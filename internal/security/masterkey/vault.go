@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/security/pemfile"
 	"github.com/moldau/moldau/internal/security/redact"
 )
 
@@ -113,7 +114,7 @@ func (s *vaultServer) client() (*http.Client, error) {
 	}
 	config := &tls.Config{RootCAs: roots, ServerName: vaultEnv("TLS_SERVER_NAME")}
 	if certFile, keyFile := vaultEnv("CLIENT_CERT"), vaultEnv("CLIENT_KEY"); certFile+keyFile != "" {
-		pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+		pair, err := pemfile.LoadKeyPair(certFile, keyFile)
 		if e, ok := errors.AsType[*os.PathError](err); ok {
 			err = e.Err // the path may be a misplaced key
 		}
@@ -139,7 +140,7 @@ func (s *vaultServer) roots() (*x509.CertPool, error) {
 	switch dir := vaultEnv("CAPATH"); {
 	case s.caFile != "":
 		origin = s.caFile
-		text, err = os.ReadFile(s.caFile)
+		text, err = pemfile.Read(s.caFile)
 	case len(text) > 0:
 	case dir != "":
 		origin = dir
@@ -147,8 +148,8 @@ func (s *vaultServer) roots() (*x509.CertPool, error) {
 	default:
 		return nil, nil
 	}
-	pool := x509.NewCertPool()
-	if err == nil && !pool.AppendCertsFromPEM(bytes.ReplaceAll(text, []byte("\ufeff"), nil)) {
+	pool, found := pemfile.Pool(text)
+	if err == nil && !found {
 		err = fmt.Errorf("%s contains no PEM certificate", origin)
 	}
 	return pool, err
@@ -162,7 +163,7 @@ func readAll(dir string) (all []byte, err error) {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		text, err := os.ReadFile(path)
+		text, err := pemfile.Read(path)
 		if err != nil {
 			return nil, err
 		}

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/java/properties"
 )
 
@@ -152,13 +153,23 @@ func (s *Set) Lookup(name, path, key string) (string, error) {
 			return "", fmt.Errorf("%q is not the name of a file in the directory", key)
 		}
 		text, err := s.read(p, filepath.Join(path, key))
-		return strings.TrimRight(strings.TrimPrefix(string(text), "\ufeff"), "\r\n"), err // Kafka trims the value when it parses it
+		if err != nil {
+			return "", err
+		}
+		value, err := textfile.Decode(text)
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", filepath.Join(path, key), err)
+		}
+		return strings.TrimRight(value, "\r\n"), nil // Kafka trims the value when it parses it
 	}
 	text, err := s.read(p, path)
 	if err != nil {
 		return "", err
 	}
 	all, err := properties.Parse(path, bytes.NewReader(text))
+	if errors.Is(err, textfile.ErrEncoding) {
+		return "", err
+	}
 	if err != nil {
 		return "", fmt.Errorf("%s is not a valid properties file", path)
 	}

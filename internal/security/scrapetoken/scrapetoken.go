@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 const (
@@ -55,7 +57,11 @@ func (f File) tokens() (all []string, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", Property, err)
 	}
-	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+	decoded, err := textfile.DecodeLenient(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %s: %w", Property, f.Path, err)
+	}
+	for i, line := range strings.Split(decoded, "\n") {
 		token := strings.TrimSpace(line)
 		if token == "" || strings.HasPrefix(token, "#") {
 			continue

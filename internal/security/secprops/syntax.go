@@ -22,11 +22,11 @@ var dottedName = regexp.MustCompile(`^[\w>-]+(\.[\w>-]+)+$`)
 // Parse is like properties.Parse, but rejects a file in which a security property has become part
 // of another property's value.
 func Parse(file string, r io.Reader) ([]properties.Property, error) {
-	list, doubts, err := properties.ParseSaved(file, r)
+	list, joined, err := properties.ParseSaved(file, r)
 	if err != nil {
 		return nil, err
 	}
-	for _, j := range doubts.Joined {
+	for _, j := range joined {
 		// JAAS options can have names such as ssl.truststore.location, but their values are quoted.
 		isOption := strings.HasSuffix(j.Into, "sasl.jaas.config") && strings.HasPrefix(j.Line.Value, `"`)
 		if isSecurityName(j.Line.Name) && !isOption {

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/registry/internal/store"
 )
@@ -269,12 +270,19 @@ func (c *call) admit(kind string) error {
 	}
 	var err error
 	c.body, err = io.ReadAll(c.Body)
-	c.body = inUTF8(c.body)
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
 		return &store.Error{Code: 42209, Message: fmt.Sprintf("Register operation failed because schema is too large: the request exceeds %d bytes", large.Limit)}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	text, err := textfile.Decode(c.body)
+	if err != nil {
+		return &store.Error{Code: http.StatusBadRequest, Message: "Cannot read the request body: " + err.Error()}
+	}
+	c.body = []byte(text)
+	return nil
 }
 
 // accepted returns the supported media type that the client prefers, or "" if the client accepts

@@ -13,6 +13,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 const (
@@ -24,8 +26,6 @@ const (
 	firstReadBytes = 4 << 10
 	// gzipBytes estimates the memory of a decompressor.
 	gzipBytes = 48 << 10
-
-	byteOrderMark = "\xef\xbb\xbf"
 )
 
 func (r *Request) tooLarge() error {
@@ -105,7 +105,11 @@ func (r *Request) ReadBody() (body []byte, err error) {
 	if !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	return bytes.TrimSpace(bytes.TrimPrefix(body, []byte(byteOrderMark))), nil
+	body, err = textfile.ToUTF8(body)
+	if err != nil {
+		return nil, r.readError(err)
+	}
+	return bytes.TrimSpace(body), nil
 }
 
 // Decode decodes the request body. An empty body leaves the target unchanged.

@@ -144,10 +144,14 @@ func (s *stream) drain() (progressed bool, err error) {
 	return progressed, err
 }
 
+// betweenObjects lists the white space between the objects of a stream. A stream can consist of
+// several files, so it includes the zero-width space that each of them may start with.
+const betweenObjects = " \t\r\n\ufeff"
+
 // split returns the complete objects at the start of a text, also if an error follows them.
 func (s *stream) split(text []byte) (objects [][]byte, unread []byte, err error) {
 	for len(objects) < streamObjectsMax {
-		text = bytes.TrimLeft(text, " \t\r\n"+byteOrderMark)
+		text = bytes.TrimLeft(text, betweenObjects)
 		if len(text) == 0 {
 			break
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
@@ -25,14 +26,16 @@ func newDelimited(t Target, used []bool) *delimited {
 	return &delimited{columns: t.Columns, used: used, exact: t.ExactIntegers, delimiter: []byte(string(cmp.Or(t.Spec.Delimiter, ',')))}
 }
 
-const byteOrderMark = "\uFEFF"
-
 func (d *delimited) Decode(data []byte, into row.Row) (bool, error) {
 	if clear(into); data == nil {
 		return false, nil
 	}
 	d.arena.reset()
-	rest := bytes.Trim(bytes.TrimPrefix(data, []byte(byteOrderMark)), "\r\n")
+	data, err := textfile.ToUTF8(data) // a record can be the first line of a file
+	if err != nil {
+		return false, err
+	}
+	rest := bytes.Trim(data, "\r\n")
 	if len(rest) == 0 {
 		return false, errors.New("the line is empty")
 	}

@@ -147,7 +147,7 @@ func FuzzJSON(f *testing.F) {
 	text, all := target(JSON, "S STRING"), target(JSON, allColumns)
 	reused, reusedAll := must(text.NewDecoder(nil)), must(all.NewDecoder(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		data = notNil(bytes.TrimLeft(data, byteOrderMark))
+		data = notNil(bytes.TrimLeft(data, "\uFEFF"))
 		first, second := make(row.Row, len(all.Columns)), make(row.Row, len(all.Columns))
 		_, err1 := reusedAll.Decode(data, first)
 		_, err2 := must(all.NewDecoder(nil)).Decode(data, second)

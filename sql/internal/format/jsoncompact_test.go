@@ -133,7 +133,7 @@ func (s recordSource) unusual() string {
 // damage changes the text of a record.
 func (s recordSource) damage(text string) string {
 	at := s.IntN(len(text))
-	inserted := s.one(" ", "\n", ",", "}", "{", "]", `"`, ":", "0", `\`, "\x00", "\x80", "{}", byteOrderMark)
+	inserted := s.one(" ", "\n", ",", "}", "{", "]", `"`, ":", "0", `\`, "\x00", "\x80", "{}", "\uFEFF")
 	return s.one(text[:at], text+inserted, inserted+text, text[:at]+text[at+1:], text[:at]+inserted+text[at:], text[:at]+inserted+text[at+1:],
 		text[:len(text)-1]+inserted, text[:len(text)-1]+inserted+"}")
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
@@ -105,7 +106,11 @@ func (r *jsonReader) read(data []byte) (row.Value, error) {
 		}
 		data = data[headerSize:]
 	}
-	r.jsonScanner = jsonScanner{data: bytes.TrimPrefix(data, []byte(byteOrderMark)), arena: r.arena}
+	text, err := textfile.ToUTF8(data) // a record can be the first line of a file
+	if err != nil {
+		return row.Null, err
+	}
+	r.jsonScanner = jsonScanner{data: text, arena: r.arena}
 	v := r.value(r.root)
 	if r.peek(); r.pos < len(r.data) {
 		r.malformed("the end of the data")

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/sql/internal/format"
 )
 
@@ -24,8 +25,12 @@ func ReadVariants(path string) ([]Variant, error) {
 	if err != nil {
 		return nil, err
 	}
+	decoded, err := textfile.Decode(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
 	var file struct{ Tests []json.RawMessage }
-	if err := json.Unmarshal(withoutComments(bytes.TrimPrefix(text, []byte("\uFEFF"))), &file); err != nil {
+	if err := json.Unmarshal(withoutComments([]byte(decoded)), &file); err != nil {
 		return nil, fmt.Errorf("cannot parse %s: %w", path, err)
 	}
 	var variants []Variant

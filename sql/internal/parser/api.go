@@ -6,11 +6,10 @@
 package parser
 
 import (
-	"errors"
 	"io"
 	"strings"
 
-	"github.com/moldau/moldau/internal/codec/textenc"
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )
@@ -43,17 +42,13 @@ type Piece struct {
 	Comments   []string // the comments between the previous statement and this one
 }
 
-// ReadScript reads a script from a file. It converts UTF-16 with a byte order mark, which Windows
-// tools write, to UTF-8.
+// ReadScript reads a script from a file. The caller must check that the statements are valid UTF-8.
 func ReadScript(file io.Reader) (string, error) {
-	text, err := textenc.NewReader(file, 4096)
-	if errors.Is(err, io.EOF) {
-		return "", nil
-	} else if err != nil {
+	raw, err := io.ReadAll(file)
+	if err != nil {
 		return "", err
 	}
-	script, err := io.ReadAll(text)
-	return string(script), err
+	return textfile.DecodeLenient(raw)
 }
 
 // Split divides a script into statements. It skips empty statements. Only the last piece can be

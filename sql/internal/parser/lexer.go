@@ -43,8 +43,6 @@ type lexer struct {
 	pos    ast.Pos
 }
 
-const byteOrderMark = "\uFEFF"
-
 // advance moves over n bytes. LF, CRLF and CR each end a line.
 func (l *lexer) advance(n int) {
 	for end := l.offset + n; l.offset < end; l.offset++ {
@@ -61,8 +59,8 @@ func (l *lexer) skipSpace() {
 	for l.offset < len(l.text) {
 		r, size := utf8.DecodeRuneInString(l.text[l.offset:])
 		switch {
-		case r == '\uFEFF': // concatenated files have a mark in the middle
-			l.offset += len(byteOrderMark)
+		case r == '\uFEFF': // a zero-width space, which concatenated files and stored statements can contain
+			l.offset += size
 		case unicode.IsSpace(r):
 			l.advance(size)
 		default:

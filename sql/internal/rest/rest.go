@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
@@ -161,7 +162,11 @@ func readBody(w http.ResponseWriter, r *http.Request, into any) error {
 }
 
 func decode(text string, into any) error {
-	d := json.NewDecoder(strings.NewReader(strings.TrimPrefix(text, "\uFEFF")))
+	text, err := textfile.Decode([]byte(text))
+	if err != nil {
+		return &requestError{http.StatusBadRequest, fmt.Errorf("cannot read the request: %w", err)}
+	}
+	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
 	if err := d.Decode(into); err != nil {
 		return &requestError{http.StatusBadRequest, fmt.Errorf("the request is not a valid JSON object: %w", err)}

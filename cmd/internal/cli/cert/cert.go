@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/security/pemfile"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -76,7 +77,7 @@ func initCommand(a *clikit.App) *cobra.Command {
 
 func readAuthority(dir string) (*secure.Authority, error) {
 	file := filepath.Join(dir, authorityFile)
-	b, err := os.ReadFile(file)
+	b, err := pemfile.Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s contains no certificate authority: create one with 'moldau cert init'", dir)
 	}

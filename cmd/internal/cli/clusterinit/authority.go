@@ -7,11 +7,11 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/security/pemfile"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -39,14 +39,14 @@ func newIssuer(cluster string) (i *issuer, key []byte, err error) {
 
 // readIssuer reads a certificate authority. It trusts the roots in certFile.
 func readIssuer(certFile, keyFile, password string) (*issuer, error) {
-	chain, err := os.ReadFile(certFile)
+	chain, err := pemfile.Read(certFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA certificate: %w", err)
 	}
 	if len(certificates(chain)) == 0 {
-		return nil, fmt.Errorf("%s contains no certificate in PEM format: convert a DER, PKCS #12 or UTF-16 file first", certFile)
+		return nil, fmt.Errorf("%s contains no certificate in PEM format: %s", certFile, pemfile.Remedy)
 	}
-	key, err := os.ReadFile(keyFile)
+	key, err := pemfile.Read(keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA's key: %w; name it with --ca-cert and --ca-key", err)
 	}
@@ -73,8 +73,7 @@ func readIssuer(certFile, keyFile, password string) (*issuer, error) {
 
 // certificates returns the valid certificates in a PEM file.
 func certificates(text []byte) (all []*x509.Certificate) {
-	text = bytes.ReplaceAll(text, []byte("-----BEGIN "), []byte("\n-----BEGIN ")) // after a byte order mark, or a file without a final line break
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+	for _, block := range pemfile.Blocks(text) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
 			all = append(all, c)
 		}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/internal/codec/textenc"
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/java/properties"
 )
 
@@ -43,8 +43,12 @@ func (d directory) layout() (*layout, error) {
 	if !exists {
 		return nil, fmt.Errorf("%s is not empty and has no %s: restore that file, choose another --dir, or empty the directory if the first run was interrupted", d, layoutFile)
 	}
+	text, err = textfile.Decode([]byte(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", d.path(layoutFile), err)
+	}
 	var l layout
-	decoder := json.NewDecoder(strings.NewReader(strings.TrimPrefix(text, textenc.BOM)))
+	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.DisallowUnknownFields() // saving would drop the fields of a newer version
 	if err = decoder.Decode(&l); err == nil {
 		err = l.check()

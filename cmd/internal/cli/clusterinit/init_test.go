@@ -92,7 +92,7 @@ func (w workspace) changesNothing(want string, args ...string) {
 func (w workspace) node(name string) *config.Broker {
 	w.Helper()
 	text := strings.ReplaceAll(w.files()["cluster/hosts/"+name+"/server.properties"].text, "${file:", "secret")
-	list, _, err := config.ParseProperties(name, strings.NewReader(text))
+	list, err := config.ParseProperties(name, strings.NewReader(text))
 	w.must(err)
 	cfg, report, err := config.Load(slices.DeleteFunc(list, func(p config.Property) bool { return strings.HasPrefix(p.Name, "config.providers") }))
 	w.must(err)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/internal/codec/textenc"
 )
 
 // newSuffix ends the name of the new version of a file that the user has edited.
@@ -209,7 +208,6 @@ func (p *plan) readIssuer(o *options) (ca *issuer, err error) {
 		if password, err = clikit.ReadPassword(o.caKeyPassword); err != nil {
 			return nil, err
 		}
-		password = strings.TrimPrefix(password, textenc.BOM)
 	}
 	if p.CAKey == "" {
 		return readIssuer(p.dir.path(trustFile), p.dir.path(caKeyFile), password)

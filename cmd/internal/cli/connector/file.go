@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/secprops"
 )
@@ -31,15 +32,15 @@ func readConnectorFile(name string) (f connectorFile, err error) {
 	if err != nil {
 		return f, fmt.Errorf("read the configuration: %w", err)
 	}
-	text, err := properties.Decode(raw)
+	text, err := textfile.DecodeLenient(raw)
 	if err != nil {
-		return f, fmt.Errorf("%s %w", name, err)
+		return f, fmt.Errorf("%s: %w", name, err)
 	}
 	if strings.HasPrefix(strings.TrimSpace(text), "```") {
 		return f, fmt.Errorf("%s is in a Markdown code fence: remove the lines that start with ```", name)
 	}
 	if start := strings.TrimSpace(text); strings.HasPrefix(start, "{") || strings.HasPrefix(start, "[") || strings.HasPrefix(start, "//") || strings.HasPrefix(start, "/*") {
-		f, err = connectorJSON(name, text)
+		f, err = connectorJSON(name, raw)
 	} else {
 		f, err = connectorProperties(name, raw)
 	}
@@ -65,7 +66,11 @@ func connectorProperties(name string, raw []byte) (connectorFile, error) {
 }
 
 // connectorJSON parses either {"name":…,"config":{…}} or a bare configuration object.
-func connectorJSON(name, text string) (f connectorFile, err error) {
+func connectorJSON(name string, raw []byte) (f connectorFile, err error) {
+	text, err := textfile.Decode(raw)
+	if err != nil {
+		return f, fmt.Errorf("%s: %w", name, err)
+	}
 	all, err := jsonObject(name, text)
 	if err != nil {
 		return f, err

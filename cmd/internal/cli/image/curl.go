@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
 // curl holds the options of curl that Compose files use to check a service or to create a connector.
@@ -141,12 +141,13 @@ func (c *curl) client() (*http.Client, error) {
 		o.Redirects = httpclient.FollowReads
 	}
 	if c.ca != "" {
-		text, err := os.ReadFile(c.ca)
+		text, err := pemfile.Read(c.ca)
 		if err != nil {
 			return nil, err
 		}
-		o.TLS.RootCAs = x509.NewCertPool()
-		if !o.TLS.RootCAs.AppendCertsFromPEM(text) {
+		var found bool
+		o.TLS.RootCAs, found = pemfile.Pool(text)
+		if !found {
 			return nil, fmt.Errorf("curl: %s contains no PEM certificate", c.ca)
 		}
 	}

@@ -75,9 +75,10 @@ const (
 
 func TestConsoleLinesAsPeopleSaveThem(t *testing.T) {
 	d := newDataCluster(t)
-	d.expect(produceT, "\ufeffa\r\n\r\nb\rc\n\xffd", 0, "")
+	d.expect(produceT, "\ufeffa\r\n\r\nb\rc\n\xffd", 0, "Warning: the input starts with a byte order mark.*\n")
 	var out bytes.Buffer
-	if d.run(consumeT+"--max-messages 5", "", &out); out.String() != "a\n\nb\nc\n\xffd\n" {
+	d.run(consumeT+"--max-messages 5", "", &out)
+	if out.String() != "\ufeffa\n\nb\nc\n\xffd\n" {
 		t.Errorf("got %q", out.String())
 	}
 }

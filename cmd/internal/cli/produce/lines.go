@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/internal/codec/textenc"
 )
 
 // lineLenMax is the maximum length of a line, in bytes.
@@ -27,12 +26,14 @@ type inputLine struct {
 }
 
 // readLines calls f for each line. When ctx is done, it returns without waiting for a blocked read.
+// It does not decode the input, because binary input can start with the bytes of a byte order mark.
 func readLines(ctx context.Context, in io.Reader, f func(inputLine)) error {
 	lines := make(chan inputLine)
 	failed := make(chan error, 1)
 	go func() {
 		defer close(lines)
-		reader, err := textenc.NewReader(in, lineBufferBytes) // a byte order mark would become part of the first key
+		reader := bufio.NewReaderSize(in, lineBufferBytes)
+		var err error
 		for number := 1; err == nil; number++ {
 			var line inputLine
 			line, err = nextLine(reader, lineLenMax)

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"testing/iotest"
 	"unicode/utf16"
-
-	"github.com/moldau/moldau/internal/codec/textenc"
 )
 
 func TestNextLine(t *testing.T) {
@@ -48,38 +46,41 @@ func TestNextLine(t *testing.T) {
 	}
 }
 
-// A file with a byte order mark yields the same lines as plain UTF-8. Other binary input is
-// unchanged.
-func TestLineEncodings(t *testing.T) {
-	const text = "größe:1\n上:😀\n"
-	bigEndian := []byte(savedUTF16(text))
-	for i := 0; i < len(bigEndian); i += 2 {
-		bigEndian[i], bigEndian[i+1] = bigEndian[i+1], bigEndian[i]
-	}
-	for input, want := range map[string]string{
-		"\ufeff" + text:      text,
-		savedUTF16(text):     text,
-		string(bigEndian):    text,
-		"\ufeff":             "",
-		"a\n\ufeffb\n":       "a\n\ufeffb\n",
-		"\xff\xfe\x01\n\xef": "\xff\xfe\x01\n\xef\n",
-		"\xef\n":             "\xef\n",
-	} {
+// Binary input can start with the bytes of a byte order mark, so the input is never decoded.
+func TestLinesAreNotDecoded(t *testing.T) {
+	for _, input := range []string{"\ufeffa\n", "\xff\xfea\x00\n\x00b\n", "\xfe\xff\x00a\n", "\xef\n"} {
 		got := ""
-		err := readLines(t.Context(), iotest.OneByteReader(strings.NewReader(input)), func(l inputLine) { got += string(l.text) + "\n" })
-		if err != nil || got != want {
+		err := readLines(t.Context(), strings.NewReader(input), func(l inputLine) { got += string(l.text) + "\n" })
+		if err != nil || got != input {
 			t.Errorf("%q: got %q, %v", input, got, err)
 		}
 	}
 }
 
-// Truncated or corrupt UTF-16 causes an error. No line gets a replacement character.
-func TestLinesOfBrokenUTF16(t *testing.T) {
-	for _, end := range []string{"b", "\x3d\xd8", "\x3d\xd8b\x00\n\x00"} {
-		got := ""
-		err := readLines(t.Context(), strings.NewReader(savedUTF16("a\n")+end), func(l inputLine) { got += string(l.text) })
-		if !errors.Is(err, textenc.ErrInvalidUTF16) || got != "a" {
-			t.Errorf("%q: got %q, %v", end, got, err)
+// JSON input in another encoding is rejected as a whole.
+func TestJSONInAnotherEncoding(t *testing.T) {
+	for input, want := range map[string]string{
+		"\ufeff{}\n{}\n":     "the input starts with a byte order mark: no record was written",
+		savedUTF16("{}\n{}"): "the input starts with a byte order mark: no record was written",
+		"{\x00}\x00\n\x00":   "line 1 has a zero byte, as in UTF-16 or UTF-32: no record was written",
+	} {
+		emit := func(l inputLine) { t.Errorf("%q: line %d was emitted", input, l.number) }
+		values := valueSplitter{p: &producer{inputFormat: "json"}, emit: emit}
+		err := errors.Join(readLines(t.Context(), strings.NewReader(input), values.add), values.err())
+		if err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", input, err, want)
+		}
+	}
+}
+
+// A JSON parser would replace the bytes of Latin-1 text.
+func TestJSONThatIsNotUTF8(t *testing.T) {
+	text := []byte("{\"value\":\"Z\xfcrich\"}")
+	unchanged := func(b []byte) ([]byte, error) { return b, nil }
+	for _, p := range []*producer{{inputFormat: "json"}, {encodeValue: unchanged}} {
+		got := p.outgoing(inputLine{1, text, len(text)}, 1<<20, nil)
+		if got.record != nil || got.why != errNotUTF8.Error() {
+			t.Errorf("got %+v", got)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/batchsize"
 	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // producer holds the flags of the produce command, and converts lines to records.
@@ -48,7 +50,8 @@ func Command(a *clikit.App) *cobra.Command {
 		Use: "produce TOPIC", Short: "Produce records from standard input", Args: cobra.ExactArgs(1),
 		Long: "Produce each line of standard input as a record. By default, writes are idempotent,\nordered, and acknowledged by all in-sync replicas. " +
 			"With --format json, the command\nprints a line for each acknowledged record.\n\n" +
-			"If the input starts with a UTF-8 or UTF-16 byte order mark, it is converted to UTF-8\nwithout the mark.\n\n" +
+			"The input is not decoded, so a byte order mark becomes part of the first record. JSON\n" +
+			"input must be UTF-8 without a byte order mark.\n\n" +
 			"With --input-format json, each line is a record as 'moldau consume --format json' prints it.\nWith --schema, blank lines are skipped, and the input can be a JSON array of values.\n\n" +
 			"Lines that the topic or the schema rejects are skipped and listed at the end. The exit\nstatus is then 1.",
 		Example: `  echo hello | moldau produce orders
@@ -195,7 +198,12 @@ func produce(ctx context.Context, a *clikit.App, w *writer, headers []kgo.Record
 		case <-ctx.Done():
 		}
 	}}
-	readErr := readLines(ctx, a.In, values.add)
+	readErr := readLines(ctx, a.In, func(line inputLine) {
+		if line.number == 1 && !w.p.readsJSON() && textfile.HasMark(line.text) {
+			fmt.Fprintln(a.Err, "moldau: "+clikit.MarkWarning)
+		}
+		values.add(line)
+	})
 	readErr = cmp.Or(readErr, values.err())
 	close(lines)
 	<-written
@@ -211,6 +219,10 @@ func (p *producer) outgoing(line inputLine, limit int, headers []kgo.RecordHeade
 	o := &outgoing{line: line.number}
 	if line.text == nil {
 		o.why = fmt.Sprintf("has %d bytes, but the maximum request size is %d", line.length, lineLenMax)
+		return o
+	}
+	if p.inputFormat == "json" && !utf8.Valid(line.text) { // the JSON parser would replace the invalid bytes
+		o.why = errNotUTF8.Error()
 		return o
 	}
 	convert := p.record
@@ -252,6 +264,11 @@ func (p *producer) explain(r *kgo.Record, err error) error {
 	return p.rejections.withReason(err)
 }
 
+var errNotUTF8 = errors.New("is not UTF-8: save the input as UTF-8")
+
+// readsJSON reports whether the input is JSON text. Other input can be binary.
+func (p *producer) readsJSON() bool { return p.encodeValue != nil || p.inputFormat == "json" }
+
 // record converts a line to a record. The text of an error completes a sentence that starts with
 // "line N".
 func (p *producer) record(line []byte) (_ *kgo.Record, err error) {
@@ -266,6 +283,11 @@ func (p *producer) record(line []byte) (_ *kgo.Record, err error) {
 	}
 	if p.nulls && r.Key != nil && string(r.Key) == p.null {
 		r.Key = nil
+	}
+	invalidKey := p.encodeKey != nil && !utf8.Valid(r.Key)
+	invalidValue := p.encodeValue != nil && !utf8.Valid(r.Value)
+	if invalidKey || invalidValue {
+		return nil, errNotUTF8
 	}
 	if p.encodeValue != nil && r.Value != nil {
 		if r.Value, err = p.encodeValue(r.Value); err != nil {

@@ -3,6 +3,8 @@ package produce
 import (
 	"bytes"
 	"fmt"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // valueSplitter converts lines to the inputs of records. Plain lines pass unchanged. For JSON, it skips
@@ -17,13 +19,19 @@ type valueSplitter struct {
 	inString  bool
 	escaped   bool
 	element   inputLine
+	rejected  error // the reason why no line is emitted
 }
 
 func (s *valueSplitter) add(line inputLine) {
 	hasSchema, text := s.p.encodeValue != nil, bytes.TrimSpace(line.text)
 	isNull := s.p.nulls && string(line.text) == s.p.null
+	if line.number == 1 && s.p.readsJSON() {
+		s.rejected = checkJSONStart(line.text, s.p.keySeparator != "" && s.p.encodeKey == nil)
+	}
 	switch {
-	case line.text == nil || !hasSchema && s.p.inputFormat != "json":
+	case s.rejected != nil:
+		return
+	case line.text == nil || !s.p.readsJSON():
 		s.emit(line)
 	case s.arrayLine > 0:
 		s.split(line)
@@ -36,6 +44,19 @@ func (s *valueSplitter) add(line inputLine) {
 		s.emit(line)
 	}
 	s.started = true
+}
+
+// checkJSONStart rejects the whole input if its first line shows the wrong encoding. Skipping only that
+// line would write the other records without the first.
+func checkJSONStart(line []byte, binaryKeys bool) error {
+	const rule = "no record was written, because JSON input must be UTF-8 without a byte order mark"
+	if textfile.HasMark(line) {
+		return fmt.Errorf("the input starts with a byte order mark: %s", rule)
+	}
+	if !binaryKeys && bytes.IndexByte(line, 0) >= 0 {
+		return fmt.Errorf("line 1 has a zero byte, as in UTF-16 or UTF-32: %s", rule)
+	}
+	return nil
 }
 
 func (s *valueSplitter) isValue(text []byte) bool {
@@ -96,10 +117,10 @@ func (s *valueSplitter) flush() {
 	s.element = inputLine{}
 }
 
-// err returns an error if the input has ended within an array.
+// err returns an error if the input was rejected, or has ended within an array.
 func (s *valueSplitter) err() error {
 	if s.arrayLine == 0 {
-		return nil
+		return s.rejected
 	}
 	return fmt.Errorf("the JSON array that starts on line %d has no end, so its last element was not written", s.arrayLine)
 }

@@ -9,13 +9,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/httpclient/registryclient"
-	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
 )
@@ -59,15 +58,12 @@ func (f *schemaFile) read(a *clikit.App, name string) (*registryclient.Schema, e
 	if err != nil {
 		return nil, fmt.Errorf("read the schema: %w", err)
 	}
-	decoded, err := properties.Decode(text)
+	decoded, err := textfile.Decode(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s %w", name, err)
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if strings.TrimSpace(decoded) == "" { // a registry would treat an empty schema as the previous version's text
 		return nil, fmt.Errorf("%s is empty: expected a schema", name)
-	}
-	if bad := slices.IndexFunc(strings.Split(decoded, "\n"), func(line string) bool { return !utf8.ValidString(line) }); bad >= 0 {
-		return nil, fmt.Errorf("line %d of %s is not UTF-8: save the schema as UTF-8", bad+1, name)
 	}
 	kind := schema.Type(strings.ToUpper(f.kind))
 	if f.kind == "" {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/sim/simtest"
 )
 
@@ -117,7 +118,12 @@ func decode[T any](body io.Reader) (items []T, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the body, which may have up to %d bytes: %w", bodyBytesMax, err)
 	}
-	if text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff"))); len(text) == 0 {
+	text, err = textfile.ToUTF8(text)
+	if err != nil {
+		return nil, err
+	}
+	text = bytes.TrimSpace(text)
+	if len(text) == 0 {
 		return nil, errors.New("the body is empty: send a JSON object or an array of objects")
 	}
 	if text[0] != '[' {

@@ -27,7 +27,7 @@ func TestKindsOfServerProperties(t *testing.T) {
 		"Windows line ends":     {strings.ReplaceAll(own, "\n", "\r\n"), "", ""},
 		"UTF-16":                {savedUTF16(own), "", ""},
 		"UTF-16 with a mistake": {savedUTF16("# mine\nnum.partitions=0\n"), "", ":2: invalid value \"0\" for num.partitions"},
-		"Latin-1":               {own + "broker.rack=Z\xfcrich\n", `:3: the value of broker.rack is not UTF-8 and is read as Latin-1, as in Kafka. It reads "Zürich"`, ""},
+		"Latin-1":               {own + "broker.rack=Z\xfcrich\n", "", ":3: this line is not UTF-8"},
 		"a byte-order mark":     {"\ufeff" + own, "", ""},
 		"a trailing comment":    {"node.id=1 # mine\n", "", ":1: the value of node.id is \"1 # mine\", up to the end of the line: put comments on their own line"},
 		"a comment alone":       {"metadata.log.dir= # none yet\n", "", ":1: the value of metadata.log.dir is \"# none yet\", up to the end of the line: put comments on their own line"},
@@ -100,7 +100,7 @@ log.retention.check.interval.ms=300000
 
 // Apache Kafka's default file describes a single-node cluster.
 func TestKafkaDefaultProperties(t *testing.T) {
-	properties, _, err := config.ParseProperties("f", strings.NewReader(kafkaProperties))
+	properties, err := config.ParseProperties("f", strings.NewReader(kafkaProperties))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ type options struct {
 	with             []string
 	env              bool
 	restore          restoreFlags
-	warnings         []string // from reading the file and the environment
+	warnings         []string // from the flags and the environment
 }
 
 // Command returns the start command. Its --with flag selects from services.
@@ -246,8 +246,7 @@ func (s *options) fileProperties() (properties []config.Property, err error) {
 		return nil, fmt.Errorf("read the configuration: %w", err)
 	}
 	defer file.Close()
-	properties, s.warnings, err = config.ParseProperties(name, file)
-	return properties, err
+	return config.ParseProperties(name, file)
 }
 
 // ready prints the line that announces that the node is serving. If program is not empty, it also

@@ -111,7 +111,7 @@ func TestListenersOfFileAndFlags(t *testing.T) {
 		{both, options{controllerListen: "x:1"}, "INTERNAL://:9092,CTL://x:1", "INTERNAL://h:9092,CTL://x:1"},
 		{"listeners=CONTROLLER://:9093\n", options{controllerListen: "x:1"}, "CONTROLLER://x:1", ""},
 	} {
-		file, _, err := config.ParseProperties("f", strings.NewReader(c.file))
+		file, err := config.ParseProperties("f", strings.NewReader(c.file))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -163,7 +163,7 @@ func TestPackagedProperties(t *testing.T) {
 		t.Fatalf("%s suggests %d settings", name, len(lines))
 	}
 	for _, line := range append([][]string{{"", ""}}, lines...) {
-		properties, _, err := config.ParseProperties(name, strings.NewReader(string(text)+"\n"+line[1]+"\n"))
+		properties, err := config.ParseProperties(name, strings.NewReader(string(text)+"\n"+line[1]+"\n"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/client/balance"
 	"github.com/moldau/moldau/internal/client/balance/moves"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // checkExists returns an error if an argument names an unknown topic or partition.
@@ -116,9 +116,9 @@ func readPlan(name string, stdin io.Reader) (plan []moves.Move, err error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := properties.Decode(raw)
+	text, err := textfile.Decode(raw)
 	if err != nil {
-		return nil, fmt.Errorf("%s %w", name, err)
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if strings.Contains(text, "Current partition replica assignment") || strings.Contains(text, "Proposed partition reassignment") {
 		return nil, fmt.Errorf("%s has the headings of kafka-reassign-partitions.sh: keep only the JSON of the assignment that you want", name)

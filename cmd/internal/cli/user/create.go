@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/aclpreset"
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
 // creation holds the flags of the create command.
@@ -216,7 +217,7 @@ func describeConnection(ctx context.Context, a *clikit.App, client *admin.Client
 	if c.Truststore, err = filepath.Abs(own["ssl.truststore.location"]); err != nil {
 		return c, err
 	}
-	content, err := os.ReadFile(c.Truststore)
+	content, err := pemfile.Read(c.Truststore)
 	c.TruststoreType = cmp.Or(own["ssl.truststore.type"], "JKS")
 	if bytes.Contains(content, []byte("-----BEGIN ")) {
 		c.TruststoreType = "PEM"

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // Command returns the user command.
@@ -126,6 +127,10 @@ func promptPassword(a *clikit.App, prompt string) (line string, err error) {
 		fmt.Fprintln(a.Err)
 	} else {
 		line, err = bufio.NewReader(a.In).ReadString('\n')
+	}
+	line, invalid := textfile.Decode([]byte(line))
+	if invalid != nil {
+		return "", fmt.Errorf("read the password from standard input: %w", invalid)
 	}
 	if line = strings.TrimRight(line, "\r\n"); line == "" {
 		if err == nil || errors.Is(err, io.EOF) {

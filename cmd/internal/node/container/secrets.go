@@ -5,7 +5,6 @@ import (
 	"path"
 	"strings"
 
-	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/jaas"
 )
 
@@ -84,10 +83,7 @@ func readJAAS(file string, read func(string) ([]byte, error)) (sections map[stri
 	if err != nil {
 		return nil, err
 	}
-	text, err := properties.Decode(b)
-	if err == nil {
-		sections, err = jaas.Sections(text)
-	}
+	sections, err = jaas.Sections(b)
 	if err != nil {
 		return nil, fmt.Errorf("cannot parse %s: %w", file, err)
 	}

@@ -1,17 +1,29 @@
 package file
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
-
-	"github.com/moldau/moldau/internal/codec/textenc"
 )
 
 // encoding is the text encoding of a file. The zero value is UTF-8.
-type encoding = textenc.Encoding
+//
+// The source does not use package textfile. Its offsets are positions in the file, so it must decode
+// any part of a file and map the text back to bytes. Stored offsets also depend on its detection.
+type encoding struct {
+	order   binary.ByteOrder // set for UTF-16
+	charset *charmap.Charmap // set for single-byte encodings
+}
+
+var (
+	utf16LE = encoding{order: binary.LittleEndian}
+	utf16BE = encoding{order: binary.BigEndian}
+)
 
 // encodingNamed looks up an encoding by any spelling of its name, such as windows-1252, CP1252 or
 // latin1.
@@ -24,13 +36,13 @@ func encodingNamed(name string) (encoding, bool) {
 	case "", "utf8":
 		return encoding{}, true
 	case "utf16", "utf16le":
-		return textenc.UTF16(binary.LittleEndian), true
+		return utf16LE, true
 	case "utf16be":
-		return textenc.UTF16(binary.BigEndian), true
+		return utf16BE, true
 	}
 	for _, e := range charmap.All {
 		if table, ok := e.(*charmap.Charmap); ok && plain(table.String()) == name {
-			return textenc.SingleByte(table), true
+			return encoding{charset: table}, true
 		}
 	}
 	return encoding{}, false
@@ -43,21 +55,67 @@ func isEncoding(name string) error {
 	return nil
 }
 
-const byteOrderMark = textenc.BOM
+const byteOrderMark = "\ufeff"
 
 // markBytes is the number of leading bytes used to detect an encoding.
-const markBytes = textenc.BOMBytesMax
+const markBytes = 4
 
 // encodingOf returns the encoding detected from the first bytes of a file, or the given encoding if
 // none is detected.
 func encodingOf(start []byte, given encoding) (encoding, error) {
-	if e, size, err := textenc.FromBOM(start); size > 0 || err != nil {
-		return e, err
-	}
-	if e, ok := textenc.GuessUTF16(start, markBytes/2); ok {
-		return e, nil
+	has := func(mark string) bool { return bytes.HasPrefix(start, []byte(mark)) }
+	switch {
+	case has("\xff\xfe\x00\x00"), has("\x00\x00\xfe\xff"):
+		return encoding{}, errors.New("the file is saved as UTF-32: save it as UTF-8")
+	case has(byteOrderMark):
+		return encoding{}, nil
+	case has("\xff\xfe"), startsWithLatin(start, binary.LittleEndian):
+		return utf16LE, nil
+	case has("\xfe\xff"), startsWithLatin(start, binary.BigEndian):
+		return utf16BE, nil
 	}
 	return given, nil
+}
+
+// startsWithLatin reports whether the first two characters are from U+0001 to U+00FF if the bytes are
+// read as UTF-16.
+func startsWithLatin(start []byte, order binary.ByteOrder) bool {
+	isLatin := func(unit uint16) bool { return unit > 0 && unit <= 0xff }
+	return len(start) >= markBytes && isLatin(order.Uint16(start)) && isLatin(order.Uint16(start[2:]))
+}
+
+// Decode converts raw to UTF-8. It keeps a byte order mark, and returns UTF-8 unchanged even if it is
+// invalid. In UTF-16, an unpaired surrogate becomes U+FFFD and an odd final byte is ignored.
+func (e encoding) Decode(raw []byte) string {
+	switch {
+	case e.order != nil:
+		units := make([]uint16, len(raw)/2)
+		for i := range units {
+			units[i] = e.order.Uint16(raw[2*i:])
+		}
+		return string(utf16.Decode(units))
+	case e.charset != nil:
+		text := make([]byte, 0, len(raw))
+		for _, b := range raw {
+			text = utf8.AppendRune(text, e.charset.DecodeByte(b))
+		}
+		return string(text)
+	}
+	return string(raw)
+}
+
+// Size returns the number of bytes that text, a result of Decode, occupies in the file.
+func (e encoding) Size(text string) (n int) {
+	switch {
+	case e.order != nil:
+		for _, r := range text {
+			n += 2 * utf16.RuneLen(r)
+		}
+		return n
+	case e.charset != nil:
+		return utf8.RuneCountInString(text)
+	}
+	return len(text)
 }
 
 var errEncoding = errors.New("the text is not UTF-8: set encoding to the file's encoding, such as windows-1252, which Excel uses in western Europe and America")

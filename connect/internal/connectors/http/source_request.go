@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 var cursorReference = regexp.MustCompile(`\$\{offset\.([^}]*)\}`)
@@ -115,7 +116,11 @@ func (s *source) requestURL(cursor map[string]any) (string, error) {
 
 // parseBody parses a JSON response. It returns nil for an empty body.
 func parseBody(a response) (any, error) {
-	body := bytes.TrimSpace(bytes.TrimPrefix(a.body, []byte("\ufeff")))
+	body, err := textfile.ToUTF8(a.body)
+	if err != nil {
+		return nil, err
+	}
+	body = bytes.TrimSpace(body)
 	if len(body) == 0 {
 		return nil, nil
 	}

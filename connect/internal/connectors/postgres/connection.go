@@ -9,7 +9,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/security/pemfile"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -108,7 +108,7 @@ func clientCertificate(c *sdk.Config) ([]tls.Certificate, error) {
 	case c.Lower("database.sslmode") == "disable":
 		return nil, errors.New("a client certificate requires TLS, but database.sslmode is disable")
 	}
-	store, err := os.ReadFile(keyFile)
+	store, err := pemfile.Read(keyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func clientCertificate(c *sdk.Config) ([]tls.Certificate, error) {
 			kind = "ENCRYPTED PRIVATE KEY"
 		}
 		if store = asPEM(kind, store); certFile != "" {
-			cert, err := os.ReadFile(certFile)
+			cert, err := pemfile.Read(certFile)
 			if err != nil {
 				return nil, err
 			}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/moldau/moldau/connect/internal/connectors/internal/tcpclient"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
 // ttlMax is the maximum time to live, in seconds.
@@ -180,11 +180,11 @@ func tlsConfig(c *sdk.Config) (*tls.Config, error) {
 		"ssl.truststore.location": "redis.cacert", "ssl.truststore.password": "redis.ssl.truststore.password",
 		"ssl.keystore.location": "redis.key.file", "ssl.keystore.password": "redis.key.password", "ssl.key.password": "redis.key.password",
 	}, func(file string) ([]byte, error) {
-		b, err := os.ReadFile(file)
+		b, err := pemfile.Read(file)
 		if err != nil || file != c.Text("redis.key.file") || c.Text("redis.key.cert") == "" {
 			return b, err
 		}
-		certificate, err := os.ReadFile(c.Text("redis.key.cert"))
+		certificate, err := pemfile.Read(c.Text("redis.key.cert"))
 		return append(b, certificate...), err
 	})
 	if err == nil {

@@ -9,13 +9,14 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
 // mysqlIgnored lists the parameters of MySQL Connector/J and MariaDB Connector/J that affect
@@ -182,16 +183,19 @@ func mysqlCertificates(a *address, c *tls.Config) error {
 		text := []byte(authority)
 		if !strings.HasPrefix(authority, "-----BEGIN") {
 			var err error
-			if text, err = os.ReadFile(authority); err != nil {
+			text, err = pemfile.Read(authority)
+			if err != nil {
 				return fmt.Errorf("connection.url: serverSslCert: %w", err)
 			}
 		}
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(text) {
+		var found bool
+		c.RootCAs, found = pemfile.Pool(text)
+		if !found {
 			return errors.New("connection.url: serverSslCert contains no PEM certificate")
 		}
 	}
 	if certificate, key := a.take("sslcert"), a.take("sslkey"); certificate != "" || key != "" {
-		pair, err := tls.LoadX509KeyPair(certificate, key)
+		pair, err := pemfile.LoadKeyPair(certificate, key)
 		if err != nil {
 			return fmt.Errorf("connection.url: sslcert and sslkey: %w", err)
 		}

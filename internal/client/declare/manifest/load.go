@@ -13,10 +13,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/moldau/moldau/internal/client/declare/resource"
-	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // fileBytesMax limits the size of one file.
@@ -119,7 +118,7 @@ func isResourceFile(path string) bool {
 
 // read parses one file and returns the number of its resources. Relative paths in the file start at dir.
 func (l *loader) read(name, dir string, from io.Reader) int {
-	text, err := readText(from)
+	text, err := readText(from, textfile.DecodeLenient) // the parser reports the line that is not UTF-8
 	if err != nil {
 		l.fail(name, err)
 		return 0
@@ -133,16 +132,16 @@ func (l *loader) read(name, dir string, from io.Reader) int {
 	return len(p.resources)
 }
 
-// readText reads a text file in UTF-8 or UTF-16.
-func readText(from io.Reader) (string, error) {
+// readText reads a file of limited size.
+func readText(from io.Reader, decode func([]byte) (string, error)) (string, error) {
 	raw, err := io.ReadAll(io.LimitReader(from, fileBytesMax+1))
 	switch {
 	case err != nil:
 		return "", err
 	case len(raw) > fileBytesMax:
-		return "", fmt.Errorf("is larger than %d MiB", fileBytesMax>>20)
+		return "", fmt.Errorf("the file is larger than %d MiB", fileBytesMax>>20)
 	}
-	return properties.Decode(raw)
+	return decode(raw)
 }
 
 // ReadText returns the contents of a text file as UTF-8, without a byte order mark.
@@ -152,12 +151,9 @@ func ReadText(path string) (string, error) {
 		return "", err
 	}
 	defer file.Close()
-	text, err := readText(file)
-	if err == nil && !utf8.ValidString(text) {
-		err = errors.New("is not UTF-8")
-	}
+	text, err := readText(file, textfile.Decode)
 	if err != nil {
-		return "", fmt.Errorf("%s %w", path, withoutPath(err))
+		return "", fmt.Errorf("%s: %w", path, withoutPath(err))
 	}
 	return text, nil
 }

@@ -2,6 +2,7 @@ package azureid
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -13,7 +14,9 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/security/identity"
+	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
 // ScopeStorage is the scope of Blob Storage in all Azure clouds.
@@ -89,10 +92,11 @@ func principal(_ context.Context, x *identity.Exchange) (azcore.TokenCredential,
 
 func certificate(ctx context.Context, x *identity.Exchange) (azcore.TokenCredential, error) {
 	path := os.Getenv(certificateVariable)
-	if _, err := identity.ReadFile(path); err != nil { // the errors below would quote the variable
+	_, err := identity.ReadFile(path)                        // the errors below would quote the variable
+	if err != nil && !errors.Is(err, textfile.ErrEncoding) { // PKCS #12 is binary
 		return nil, fmt.Errorf("cannot read the certificate: %w", err)
 	}
-	data, err := os.ReadFile(path)
+	data, err := pemfile.Read(path)
 	if err != nil {
 		return nil, err
 	}

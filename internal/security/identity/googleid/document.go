@@ -97,7 +97,7 @@ func fromProperty(ctx context.Context, scope string, read func() (string, error)
 }
 
 func parse(text string) (document, error) {
-	d := document{json: []byte(strings.TrimPrefix(text, "\ufeff"))}
+	d := document{json: []byte(text)}
 	var k key
 	if json.Unmarshal(d.json, &k) != nil {
 		return d, provider.Invalid("the key is not valid JSON", keyRemedy)

@@ -18,7 +18,8 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/codec/textenc"
+	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // lineBytesMax limits a line of input.
@@ -147,7 +148,7 @@ func send(ctx context.Context, c *tool.Call, producer, large *clients.Producer, 
 				c.String("topic"), sizeOf(r.Key), sizeOf(r.Value), java.Describe(clients.Explain(err)))
 		}
 	}
-	lines, readErr := readLines(ctx, c.In)
+	lines, readErr := readLines(ctx, c.In, c.Err)
 	found, sync := false, c.Has("sync")
 	for {
 		if prompt {
@@ -198,21 +199,16 @@ func sizeOf(field []byte) string {
 
 // readLines reads in the background, because a read of the standard input cannot be interrupted.
 // No line is nil. The error is valid once the channel is closed.
-func readLines(ctx context.Context, in io.Reader) (<-chan []byte, *error) {
+func readLines(ctx context.Context, in io.Reader, warnings io.Writer) (<-chan []byte, *error) {
 	lines, failure := make(chan []byte, 256), new(error)
 	go func() {
 		defer close(lines)
-		text, err := textenc.NewReader(in, 64<<10)
-		if errors.Is(err, io.EOF) {
-			return
-		}
-		if err != nil {
-			*failure = fmt.Errorf("cannot read the input: %w", err)
-			return
-		}
-		scanner, count := bufio.NewScanner(text), 0
+		scanner, count := bufio.NewScanner(in), 0
 		scanner.Buffer(make([]byte, 64<<10), lineBytesMax)
 		for scanner.Split(splitLines()); scanner.Scan(); count++ {
+			if count == 0 && textfile.HasMark(scanner.Bytes()) {
+				fmt.Fprintln(warnings, "Warning: "+clikit.MarkWarning)
+			}
 			select {
 			case lines <- append([]byte{}, scanner.Bytes()...):
 			case <-ctx.Done():

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/secprops"
 )
@@ -36,9 +37,9 @@ func ReadText(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text, err := properties.Decode(b)
+	text, err := textfile.Decode(b)
 	if err != nil {
-		return "", fmt.Errorf("%s %w", path, err)
+		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), nil
 }

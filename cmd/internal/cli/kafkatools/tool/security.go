@@ -58,7 +58,7 @@ func systemProperties(line string) map[string]string {
 
 // clientLogin returns the section KafkaClient of a JAAS file.
 func clientLogin(path string) (string, error) {
-	text, err := ReadText(path)
+	text, err := readFile(path)
 	if err != nil {
 		return "", err
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // SignalColumns is the number of columns of a signal table: id, type and data.
@@ -147,8 +148,8 @@ type signalData struct {
 func (q *Queue) Execute(s Signal, in SignalContext) {
 	var data signalData
 	var err error
-	if text := trimJSON(s.Data); len(text) > 0 {
-		err = json.Unmarshal(text, &data)
+	if len(bytes.TrimSpace(s.Data)) > 0 {
+		err = parseSignal(s.Data, &data)
 	}
 	if err == nil {
 		err = q.execute(strings.TrimSpace(s.Type), &data, in)
@@ -158,8 +159,14 @@ func (q *Queue) Execute(s Signal, in SignalContext) {
 	}
 }
 
-// trimJSON removes a byte-order mark and surrounding white space.
-func trimJSON(text []byte) []byte { return bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff"))) }
+// parseSignal parses JSON that an operator may have copied from a file.
+func parseSignal(raw []byte, into any) error {
+	text, err := textfile.ToUTF8(raw)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(bytes.TrimSpace(text), into)
+}
 
 func (q *Queue) execute(kind string, data *signalData, in SignalContext) error {
 	switch kind {

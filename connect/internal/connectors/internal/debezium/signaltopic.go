@@ -3,7 +3,6 @@ package debezium
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -182,7 +181,7 @@ func (t *SignalTopic) Read(execute func(Signal) error) (moved bool, err error) {
 			continue
 		}
 		var signal Signal
-		if err := json.Unmarshal(trimJSON(r.Value), &signal); err != nil {
+		if err := parseSignal(r.Value, &signal); err != nil {
 			logger.Warn("ignoring a signal", "offset", r.Offset, "error", err)
 		} else if err := execute(signal); err != nil {
 			return moved, err

@@ -3,11 +3,17 @@ package salesforce
 import (
 	"errors"
 	"strings"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // parseCSV parses a page of query results. Package encoding/csv is not suitable, because it replaces
 // CRLF within a value with LF.
 func parseCSV(text string) (rows [][]string, err error) {
+	text, err = textfile.ToUTF8(text)
+	if err != nil {
+		return nil, err
+	}
 	var row []string
 	for text != "" {
 		var value string

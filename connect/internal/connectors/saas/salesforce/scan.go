@@ -150,7 +150,7 @@ func (s *scan) page(ctx context.Context) (records []sdk.Record, done bool, err e
 	if err != nil {
 		return nil, false, fmt.Errorf("cannot read a page of %s=%s rows: %w", pageRowsKey, s.task.Config.Text(pageRowsKey), err)
 	}
-	rows, err := parseCSV(strings.TrimPrefix(string(resp.Body), "\ufeff"))
+	rows, err := parseCSV(string(resp.Body))
 	next := resp.Header.Get("Sforce-Locator")
 	if err == nil && (next == "" || resp.Header.Get("Sforce-NumberOfRecords") != strconv.Itoa(max(0, len(rows)-1))) {
 		err = errors.New("the page does not match its headers")

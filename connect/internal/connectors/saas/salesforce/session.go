@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/connect/internal/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
+	"github.com/moldau/moldau/internal/security/pemfile"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -125,7 +126,7 @@ func readKey(c *sdk.Config) (*rsa.PrivateKey, error) {
 	if keyProperty(c) == privateKeyKey {
 		return hosted.ParseRSAKey(c.Text(privateKeyKey), password)
 	}
-	b, err := os.ReadFile(file)
+	b, err := pemfile.Read(file)
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (a *api) authenticate(ctx context.Context, c *sdk.Config) error {
 
 // credentials returns the source of access tokens.
 func credentials(ctx context.Context, c *sdk.Config) (*identity.Tokens, error) {
-	key, source := strings.TrimSpace(strings.TrimPrefix(c.Text("keyfile"), "\ufeff")), c.Lower("keySource")
+	key, source := strings.TrimSpace(c.Text("keyfile")), c.Lower("keySource")
 	switch {
 	case source == "application_default":
 		return googleid.Default(ctx, googleid.ScopeBigQuery), nil
