@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/codec/csvscan"
 )
 
 // titleRowsMax is the number of rows that are searched for the header row, which may follow a
@@ -42,7 +44,8 @@ func readCSV(text string, whole bool) (f File, err error) {
 		}
 		for i, text := range row {
 			if text != "" && (i >= len(head) || head[i] == "" && (whole || i > columns["value"])) {
-				return f, fmt.Errorf("line %d has a cell in column %d, which has no name: quote text that contains %q", line, i+1, in.comma)
+				const format = "line %d has a cell in column %d, which has no name: quote text that contains %q"
+				return f, fmt.Errorf(format, line, i+1, in.dialect.Separator[0])
 			}
 		}
 		if !whole && len(row) <= columns["value"] { // a footer or a truncated line must not become a tombstone
@@ -68,8 +71,8 @@ func findHeader(text string, whole bool) (below rows, head []string) {
 	if rest, ok := strings.CutPrefix(text, "sep="); ok && len(rest) > 1 && (rest[1] == '\r' || rest[1] == '\n') { // Excel's separator directive
 		commas, text = rest[:1], rest[1:]
 	}
-	for _, comma := range []byte(commas) {
-		in := rows{text: text, comma: comma}
+	for _, comma := range commas {
+		in := rows{text: text, dialect: csvscan.Dialect{Separator: string(comma)}}
 		for range titleRowsMax {
 			row, line, _ := in.next() // the wrong separator causes quoting errors
 			if row == nil {
@@ -81,7 +84,7 @@ func findHeader(text string, whole bool) (below rows, head []string) {
 			}
 			if whole || slices.ContainsFunc(row, func(name string) bool { return strings.EqualFold(name, "value") }) {
 				if head == nil || line < passed || line == passed && len(row) > len(head) {
-					in.spaced = spaced
+					in.dialect.SkipSpaces = spaced
 					below, head, passed = in, row, line
 				}
 				break

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/codec/csvscan"
 )
 
 // separators lists the separators that can be detected from a header. If two fit equally well, the
@@ -173,69 +174,31 @@ func schemaOf(header []string, lowercase bool) *sdk.Schema {
 	return schema
 }
 
-// cellEnd returns the end of the cell at the start of text: a separator, a line break or the end of
-// the text. It returns -1 for an unclosed quote. A quote that is not at the start or end of a cell
-// is an ordinary character.
-func (c *csvRows) cellEnd(text string) int {
-	if !strings.HasPrefix(text, `"`) {
-		for i := range len(text) {
-			if text[i] == c.newline || text[i] == c.separator[0] && strings.HasPrefix(text[i:], c.separator) {
-				return i
-			}
-		}
-		return len(text)
-	}
-	for i := 1; ; {
-		at := strings.IndexByte(text[i:], '"')
-		if at < 0 {
-			return -1
-		}
-		i += at + 1
-		if strings.HasPrefix(text[i:], `"`) { // an escaped quote
-			i++
-			continue
-		}
-		for end := i; ; end++ { // spaces may follow the closing quote
-			if end == len(text) || text[end] == c.newline || strings.HasPrefix(text[end:], c.separator) {
-				return end
-			}
-			if text[end] != ' ' && text[end] != '\r' {
-				break
-			}
-		}
-	}
+// dialect returns the syntax of the rows. Stored offsets depend on where it ends a row.
+func (c *csvRows) dialect() *csvscan.Dialect {
+	return &csvscan.Dialect{Separator: c.separator, Newline: c.newline, LazyQuotes: true}
 }
 
 func (c *csvRows) end(text string) int {
-	for at := len(text) - len(strings.TrimPrefix(text, byteOrderMark)); ; at += len(c.separator) {
-		end := c.cellEnd(text[at:])
-		if at += end; end < 0 || at == len(text) {
-			return -1
-		}
-		if text[at] == c.newline {
-			return at + 1
-		}
+	row := strings.TrimPrefix(text, byteOrderMark)
+	end := c.dialect().RowEnd(row)
+	if end < 0 {
+		return -1
 	}
+	return len(text) - len(row) + end
 }
 
 // split splits a row into cells. closed is false if a quote is not closed.
 func (c *csvRows) split(text string) (row []string, closed bool) {
-	row = make([]string, 0, len(c.header))
-	for text = strings.TrimRight(strings.TrimPrefix(text, byteOrderMark), "\r\n"); ; {
-		end := c.cellEnd(text)
-		if end < 0 {
-			return append(row, text), false
-		}
-		cell := text[:end]
-		if strings.HasPrefix(cell, `"`) {
-			cell = cell[1:strings.LastIndexByte(cell, '"')]
-			cell = strings.ReplaceAll(strings.ReplaceAll(cell, `""`, `"`), "\r\n", "\n")
-		}
-		if row = append(row, cell); !strings.HasPrefix(text[end:], c.separator) {
-			return row, true
-		}
-		text = text[end+len(c.separator):]
+	text = strings.TrimRight(strings.TrimPrefix(text, byteOrderMark), "\r\n")
+	row, rest, err := c.dialect().Row(make([]string, 0, len(c.header)), text)
+	for i, cell := range row {
+		row[i] = strings.ReplaceAll(cell, "\r\n", "\n") // a value does not depend on the file's line endings
 	}
+	if err != nil {
+		return append(row, rest), false
+	}
+	return row, true
 }
 
 func (c *csvRows) value(text string) (sdk.Data, bool, error) {

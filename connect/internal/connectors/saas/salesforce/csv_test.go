@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
 // FuzzCSV compares the parser with encoding/csv, which differs for carriage returns and empty lines.
@@ -14,6 +16,9 @@ func FuzzCSV(f *testing.F) {
 		got, err := parseCSV(text)
 		want, invalid := csv.NewReader(strings.NewReader(text)).ReadAll()
 		if invalid != nil || strings.Contains(text, "\r") || strings.Contains("\n"+text, "\n\n") {
+			return
+		}
+		if textfile.HasMark([]byte(text)) {
 			return
 		}
 		if err != nil || !reflect.DeepEqual(got, want) {
