@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/google/uuid"
+
 	"github.com/moldau/moldau/console/internal/layout"
 )
 
@@ -95,7 +97,7 @@ func (f Format) apply(data []byte) Display {
 	case f == "base64":
 		return Display{"base64", base64.StdEncoding.EncodeToString(data)}
 	case f == "uuid" && n == uuidSize:
-		return Display{"uuid", fmt.Sprintf("%x-%x-%x-%x-%x", data[:4], data[4:6], data[6:8], data[8:10], data[10:])}
+		return Display{"uuid", uuid.UUID(data).String()}
 	case f == "float" && n == 4:
 		return Display{"float32", strconv.FormatFloat(float64(math.Float32frombits(binary.BigEndian.Uint32(data))), 'g', -1, 32)}
 	case f == "float" && n == 8:

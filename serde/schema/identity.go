@@ -3,10 +3,11 @@ package schema
 import (
 	"crypto/md5"
 	"encoding/binary"
-	"encoding/hex"
 	"hash"
 	"maps"
 	"slices"
+
+	"github.com/google/uuid"
 )
 
 // Reference identifies a registered schema that another schema uses.
@@ -73,8 +74,7 @@ type GUID [md5.Size]byte
 
 // String returns the GUID in the format of the REST API.
 func (g GUID) String() string {
-	h := hex.EncodeToString(g[:])
-	return h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:]
+	return uuid.UUID(g).String()
 }
 
 // Fingerprint returns the GUID of a schema. text is the result of Schema.String. metadata and rules

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/balancer/internal/policy"
@@ -128,7 +129,7 @@ func (e *Engine) NewID() string {
 	var b [16]byte
 	e.host.Entropy.Read(b[:])
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+	return uuid.UUID(b).String()
 }
 
 // State returns the shared state, including the changes that other instances have acknowledged.

@@ -10,6 +10,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/google/uuid"
 )
 
 // Type is a logical type that is valid for its base type. The zero value means no logical type.
@@ -40,7 +42,7 @@ func (t Type) FormatBytes(b []byte) (text string, ok bool) {
 		}
 		return d.String(), true
 	case t.Name == "uuid" && len(b) == 16:
-		return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), true
+		return uuid.UUID(b).String(), true
 	case t.Name == "duration" && len(b) == 12:
 		return formatDuration(b), true
 	}

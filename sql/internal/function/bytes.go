@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/google/uuid"
+
 	"github.com/moldau/moldau/sql/internal/row"
 )
 
@@ -32,7 +34,7 @@ func defineBytes(l *library) {
 	l.define("ENCODE", "Converts text between two of the encodings 'hex', 'utf8', 'ascii' and 'base64'.").
 		on("text STRING, from STRING, to STRING -> STRING", reencode)
 	l.define("UUID", "Returns a random UUID, or the UUID that consists of 16 bytes.").
-		total("-> STRING", randomUUID).volatile().total("data BYTES -> STRING", func(a []row.Value) row.Value { return uuid(a[0].Bytes()) })
+		total("-> STRING", randomUUID).volatile().total("data BYTES -> STRING", func(a []row.Value) row.Value { return uuidText(a[0].Bytes()) })
 
 	l.category = categoryConversions
 	number := func(name, result string, size int, convert func(binary.ByteOrder, []byte) row.Value) {
@@ -171,12 +173,12 @@ func randomUUID([]row.Value) row.Value {
 	rand.Read(data[:])
 	data[6] = data[6]&0x0f | 0x40 // version 4
 	data[8] = data[8]&0x3f | 0x80 // the variant of RFC 9562
-	return uuid(data[:])
+	return uuidText(data[:])
 }
 
-func uuid(data []byte) row.Value {
+func uuidText(data []byte) row.Value {
 	if len(data) != 16 {
 		return row.Null
 	}
-	return row.String(fmt.Sprintf("%x-%x-%x-%x-%x", data[:4], data[4:6], data[6:8], data[8:10], data[10:]))
+	return row.String(uuid.UUID(data).String())
 }

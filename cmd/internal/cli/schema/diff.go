@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/aymanbagabas/go-udiff"
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/client/clikit"
@@ -76,9 +77,9 @@ func (s *schemas) diffToPrevious(ctx context.Context, r *registryclient.Client, 
 }
 
 func (s *schemas) printDiff(oldName, old, newName, text string) error {
-	lines := diffLines(strings.Split(readable(old), "\n"), strings.Split(readable(text), "\n"))
-	if old == "" {
-		lines = lines[1:]
+	lines, err := diffLines(readable(old), readable(text))
+	if err != nil {
+		return err
 	}
 	if s.app.JSON() {
 		return s.app.PrintJSON(map[string]any{"from": oldName, "to": newName, "lines": lines})
@@ -87,63 +88,25 @@ func (s *schemas) printDiff(oldName, old, newName, text string) error {
 	return nil
 }
 
-// diffCellsMax limits the number of line pairs that are compared. Above the limit, all lines
-// between the common prefix and the common suffix are shown as changed.
-const diffCellsMax = 16 << 20
-
 // diffLines returns all lines, each with the prefix "-" (removed), "+" (added) or " " (unchanged).
-func diffLines(a, b []string) (out []string) {
-	head := 0
-	for head < len(a) && head < len(b) && a[head] == b[head] {
-		head++
+func diffLines(old, text string) (out []string, err error) {
+	if old != "" {
+		old += "\n"
 	}
-	tail := 0
-	for tail < len(a)-head && tail < len(b)-head && a[len(a)-1-tail] == b[len(b)-1-tail] {
-		tail++
+	everyLine := strings.Count(old, "\n") // as the context, it joins all changes in one hunk
+	diff, err := udiff.ToUnifiedDiff("", "", old, udiff.Lines(old, text+"\n"), everyLine)
+	if err != nil {
+		return nil, err
 	}
-	mark := func(with string, lines []string) {
-		for _, l := range lines {
-			out = append(out, with+l)
+	if len(diff.Hunks) == 0 {
+		for line := range strings.SplitSeq(text, "\n") {
+			out = append(out, " "+line)
 		}
+		return out, nil
 	}
-	mark(" ", a[:head])
-	x, y := a[head:len(a)-tail], b[head:len(b)-tail]
-	if len(x)*len(y) > diffCellsMax {
-		mark("-", x)
-		mark("+", y)
-	} else {
-		out = append(out, diffMiddle(x, y)...)
+	prefixes := map[udiff.OpKind]string{udiff.Delete: "-", udiff.Insert: "+", udiff.Equal: " "}
+	for _, line := range diff.Hunks[0].Lines {
+		out = append(out, prefixes[line.Kind]+strings.TrimSuffix(line.Content, "\n"))
 	}
-	mark(" ", a[len(a)-tail:])
-	return out
-}
-
-// diffMiddle computes a diff from the longest common subsequence.
-func diffMiddle(a, b []string) (out []string) {
-	width := len(b) + 1
-	common := make([]int32, (len(a)+1)*width) // the subsequence lengths for the suffixes of a and b
-	for i := len(a) - 1; i >= 0; i-- {
-		for j := len(b) - 1; j >= 0; j-- {
-			if a[i] == b[j] {
-				common[i*width+j] = common[(i+1)*width+j+1] + 1
-			} else {
-				common[i*width+j] = max(common[(i+1)*width+j], common[i*width+j+1])
-			}
-		}
-	}
-	i, j := 0, 0
-	for i < len(a) || j < len(b) {
-		switch {
-		case i < len(a) && j < len(b) && a[i] == b[j]:
-			out = append(out, " "+a[i])
-			i, j = i+1, j+1
-		case j == len(b) || i < len(a) && common[(i+1)*width+j] >= common[i*width+j+1]:
-			out = append(out, "-"+a[i])
-			i++
-		default:
-			out = append(out, "+"+b[j])
-			j++
-		}
-	}
-	return out
+	return out, nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/google/uuid"
+
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/internal/connectors/mongodb/client"
 	"github.com/moldau/moldau/connect/sdk"
@@ -27,7 +29,7 @@ func newIDStrategy(c *sdk.Config) (idStrategy, error) {
 		}, nil
 	case "uuidstrategy":
 		asText := c.Lower("document.id.strategy.uuid.format") == "string"
-		return func(m *message) (bson.Value, error) { return uuid(fingerprint(m)[:16], asText), nil }, nil
+		return func(m *message) (bson.Value, error) { return uuidValue(fingerprint(m)[:16], asText), nil }, nil
 	case "kafkametadatastrategy":
 		return func(m *message) (bson.Value, error) {
 			return bson.Of(fmt.Sprintf("%s#%d#%d", m.From.Topic, m.From.Partition, m.Offset)), nil
@@ -80,10 +82,10 @@ func fingerprint(m *message) []byte {
 	return sum[:]
 }
 
-func uuid(b []byte, asText bool) bson.Value {
+func uuidValue(b []byte, asText bool) bson.Value {
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // the version and the variant
 	if asText {
-		return bson.Of(fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]))
+		return bson.Of(uuid.UUID(b).String())
 	}
 	return bson.OfBinary(4, b)
 }

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/google/uuid"
+
 	"github.com/moldau/moldau/connect/internal/connectors/mysql/wire"
 )
 
@@ -55,8 +57,7 @@ func (g GTID) SameSequence(other GTID) bool { return g.key() == other.key() }
 
 // FormatUUID returns 16 bytes as text.
 func FormatUUID(b []byte) string {
-	t := hex.EncodeToString(b)
-	return t[:8] + "-" + t[8:12] + "-" + t[12:16] + "-" + t[16:20] + "-" + t[20:]
+	return uuid.UUID(b).String()
 }
 
 // interval is a range of transaction numbers that includes both ends.
