@@ -69,6 +69,16 @@ func TestLicenses(t *testing.T) {
 	}
 }
 
+func TestModuleWithTwoLicenseFiles(t *testing.T) {
+	list, err := components(t, map[string]string{"LICENSE-BSD": bsd3, "LICENSE-MIT": mit})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := list[1].licenses; !slices.Equal(got, []string{"BSD-3-Clause", "MIT"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestModuleWithoutKnownLicense(t *testing.T) {
 	for name, files := range map[string]map[string]string{
 		"not in the cache":      nil,

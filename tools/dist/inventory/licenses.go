@@ -14,8 +14,9 @@ import (
 type licenseFile struct{ name, text string }
 
 var (
-	// mainLicense matches the path of the file that has a module's own license.
-	mainLicense = regexp.MustCompile(`(?i)^(licen[cs]e|copying)(\.md|\.txt)?$`)
+	// mainLicense matches the path of the file that has a module's own license. A module with two
+	// licenses names each file after its license.
+	mainLicense = regexp.MustCompile(`(?i)^(licen[cs]e(-bsd|-mit)?|copying)(\.md|\.txt)?$`)
 	// legalFile matches the paths of all files to distribute. Modules have further licenses for code that they have copied.
 	legalFile = regexp.MustCompile(`(?i)(^|/)(([\w-]+[-_])?(licen[cs]es?|copying|copyright|notices?|patents)([-_][\w-]+)?(\.md|\.txt)?|licenses/[^/]+)$`)
 )
