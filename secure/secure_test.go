@@ -113,7 +113,7 @@ func TestStoresAsPeopleHaveThem(t *testing.T) {
 	authority, node := issued(t)
 	all := stores(t, authority, node)
 	parse := func(text []byte, i int) *x509.Certificate {
-		c, err := x509.ParseCertificate(blocks(text)[i].Bytes)
+		c, err := x509.ParseCertificate(pemfile.Blocks(text)[i].Bytes)
 		if err != nil {
 			t.Fatal(err)
 		}

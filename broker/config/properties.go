@@ -27,12 +27,14 @@ func ParseProperties(file string, r io.Reader) (out []Property, err error) {
 		out = append(out, Property(p))
 	}
 	if form, at := otherFormat(out); form != "" && err == nil {
-		return nil, fmt.Errorf("%s: this looks like %s: write each property on its own line, such as node.id=1", at.position(), form)
+		const format = "%s: this looks like %s: write each property on its own line, such as node.id=1"
+		return nil, fmt.Errorf(format, at.position(), form)
 	}
 	for _, j := range joined {
 		if err == nil && swallowed(j) {
-			return nil, fmt.Errorf("%s:%d: the backslash at the end of this line makes line %d, which sets %s, part of the value of %s: remove the backslash, or double it if the value ends with one",
-				file, j.Line.Line-1, j.Line.Line, j.Line.Name, j.Into)
+			const format = "%s:%d: the backslash at the end of this line makes line %d, which sets %s, " +
+				"part of the value of %s: remove the backslash, or double it if the value ends with one"
+			return nil, fmt.Errorf(format, file, j.Line.Line-1, j.Line.Line, j.Line.Name, j.Into)
 		}
 	}
 	return out, err

@@ -64,7 +64,8 @@ func TestSharedUser(t *testing.T) {
 // loginFor returns the Login of a node with one client listener, and the last user that it has created.
 func loginFor(t *testing.T, protocol, more string) (*Login, *string) {
 	t.Helper()
-	list, err := config.ParseProperties("server.properties", strings.NewReader(`listeners=CLIENTS://:9092,CONTROLLER://127.0.0.1:9093
+	list, err := config.ParseProperties("server.properties", strings.NewReader(`
+listeners=CLIENTS://:9092,CONTROLLER://127.0.0.1:9093
 advertised.listeners=CLIENTS://kafka1:9092
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=CLIENTS
