@@ -109,11 +109,6 @@ func jsonObject(name, text string) (map[string]any, error) {
 	errorAt := func(at int, format string, args ...any) error {
 		return fmt.Errorf("%s:%d: %s", name, strings.Count(text[:at], "\n")+1, fmt.Sprintf(format, args...))
 	}
-	for at, r := range text {
-		if _, size := utf8.DecodeRuneInString(text[at:]); r == utf8.RuneError && size == 1 {
-			return nil, errorAt(at, "this line is not UTF-8: save the file as UTF-8")
-		}
-	}
 	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
 	var value any

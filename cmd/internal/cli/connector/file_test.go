@@ -14,7 +14,7 @@ func TestReadConnectorFile(t *testing.T) {
 		"\xff\xfe{\x00\"\x00a\x00\"\x00:\x001\x00}\x00":                  "map[a:1 name:c]",
 		`{"name":"n","initial_state":"paused","config":{"a":true}}`:      "map[a:true name:n] PAUSED",
 		`{"name":"n","config":{},"tasks":[],"type":"sink","_note":"a."}`: "map[name:n]",
-		"{\n\"a\": \"M\xfcller\"}":                                       "c.json:2: this line is not UTF-8",
+		"{\n\"a\": \"M\xfcller\"}":                                       "c.json: line 2 is not UTF-8",
 		"{\n\"a\": 1,\n}":                                                "c.json:3: invalid JSON: remove the comma",
 		"{\n\"a\": 1\n\"b\": 2}":                                         "c.json:3: invalid JSON: a comma is missing",
 		"// orders\n{}":                                                  "c.json:1: invalid JSON: JSON does not allow comments",
