@@ -59,15 +59,11 @@ func (b *Broker) cleanerSettings() func() cleaner.Settings {
 	}
 }
 
-// compacted returns the logs that may be compacted. It returns none until all nodes support
-// compacted logs. It omits the logs that a backup is waiting to copy or that another broker is
-// copying for a repair.
+// compacted returns the logs that may be compacted. It omits the logs that a backup is waiting to
+// copy or that another broker is copying for a repair.
 func (b *Broker) compacted() []cleaner.Log {
 	m := b.manager.Load()
 	image := m.Image()
-	if image.Level() < metaimage.LevelCompaction {
-		return nil
-	}
 	var logs []cleaner.Log
 	paused := b.backup.Load().Paused()
 	for _, h := range m.InOrder() {

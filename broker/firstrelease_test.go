@@ -25,14 +25,14 @@ import (
 var fiveForGroups = config.Property{Name: "offsets.topic.num.partitions", Value: "5"}
 
 // A directory written by version 0.1.0 opens with its topics, records, settings and offsets.
-// The cluster's level rises to 2 immediately. Groups stay in the partitions that version 0.1.0
+// The cluster's level rises to 4 immediately. Groups stay in the partitions that version 0.1.0
 // chose, even if they commit again.
 func TestDirectoryOfTheFirstRelease(t *testing.T) {
 	properties := firstDirectory(t)
 	for start := range uint64(2) { // the second start opens the first one's output
 		n := startIncarnation(t, osfs.New(), 10+start, properties...)
 		c := n.client()
-		if level := c.level(); level != metaimage.LevelGroupProtocols {
+		if level := c.level(); level != metaimage.LevelOldest {
 			t.Errorf("start %d: the cluster's level is %d", start, level)
 		}
 		for topic, want := range map[string][]string{"words": {"one", "two", "three", "four"}, "letters": {"a", "b"}} {

@@ -5,13 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/net/transport"
 )
 
@@ -158,18 +153,7 @@ func TestConflictingRecoveriesAreToldApart(t *testing.T) {
 
 // The two histories share only the object store.
 func TestStoreStopsTheFormerHistory(t *testing.T) {
-	t.Run("newest level", func(t *testing.T) { storeStopsTheFormerHistory(t, false) })
-	t.Run("not finalized", func(t *testing.T) { storeStopsTheFormerHistory(t, true) })
-}
-
-func storeStopsTheFormerHistory(t *testing.T, unfinalized bool) {
-	configure := func(c *cluster) {
-		c.store = newTestStore()
-		if unfinalized {
-			c.tuning.FirstLevel = clusterlevel.AutomaticMax
-		}
-	}
-	withControllers(t, configure, func(c *cluster) {
+	withControllers(t, func(c *cluster) { c.store = newTestStore() }, func(c *cluster) {
 		c.stopAll()
 		c.hideControllers(1)
 		c.startControllers(2, 3)
@@ -185,36 +169,5 @@ func storeStopsTheFormerHistory(t *testing.T, unfinalized bool) {
 		c.beginBroker()
 		c.requireExit(4, "another history of the cluster uses the store")
 		c.stop(5)
-	})
-}
-
-// A broker of version 0.3.0 applies any snapshot, but exits if its metadata diverges.
-func TestRunningOlderBrokerGetsNoRecoveredSnapshot(t *testing.T) {
-	withControllers(t, func(c *cluster) { c.tuning.FirstLevel = clusterlevel.AutomaticMax }, func(c *cluster) {
-		old := c.nodes[1].broker.Image()
-		c.stopAll()
-		c.mustRecover()
-		c.startControllers(1)
-		if random := c.nodes[1].broker.Image().Recovery().Random; random != 0 {
-			c.t.Errorf("the metadata has the random number %d below level 4", random)
-		}
-		cl := c.nodes[1].clientAt(controllerAddress(1))
-		defer cl.conn.Close()
-		for _, running := range []bool{true, false} {
-			p := kmsg.NewFetchRequestTopicPartition()
-			p.FetchOffset = old.Offset() + 1
-			p.LastFetchedEpoch = old.Epoch()
-			req := kmsg.NewPtrFetchRequest()
-			req.Version = 17
-			req.Topics = []kmsg.FetchRequestTopic{{TopicID: kafka.MetadataTopicUUID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-			if !running {
-				metarecord.SetAll(req)
-			}
-			got := cl.roundTrip(req).(*kmsg.FetchResponse).Topics[0].Partitions[0]
-			diverges := got.DivergingEpoch.Epoch >= 0 && got.DivergingEpoch.EndOffset >= 0
-			if diverges != running || (got.SnapshotID.EndOffset >= 0) == running {
-				c.t.Errorf("running %t: got %+v", running, got)
-			}
-		}
 	})
 }

@@ -38,7 +38,7 @@ func (b *Broker) newValidation() *validation.Service {
 
 // schemaPolicy returns the schema validation of a topic, or nil. topic may be nil.
 func (b *Broker) schemaPolicy(img *metaimage.Image, topic *metaimage.Topic) *schemaapi.Policy {
-	if topic == nil || topic.Internal() || topic.Name == b.cfg.Settings.SchemasTopic || img.Level() < metaimage.LevelSchemaValidation {
+	if topic == nil || topic.Internal() || topic.Name == b.cfg.Settings.SchemasTopic {
 		return nil
 	}
 	return config.ResolveSchemaPolicy(b.layers(img, topic.Name))

@@ -23,14 +23,14 @@ const (
 )
 
 func (*toy) SetMaxMessageBytes(int) {}
-func (*toy) Handle(_ coord.Times, _ coord.Topics, req coord.Request) coord.Outcome {
+func (*toy) Handle(_ coord.Times, _ coord.Cluster, req coord.Request) coord.Outcome {
 	return coord.Outcome{Immediate: []coord.Reply{{Token: req.Token, Response: req.Body.ResponseKind()}}}
 }
 func (*toy) Writes(kmsg.Request) bool           { return false }
 func (*toy) Deleted([]metaimage.TopicRef)       {}
 func (m *toy) Replay(coord.Record, int64) error { m.found++; return nil }
-func (*toy) Loaded(coord.Times, coord.Topics)   {}
-func (m *toy) Tick(coord.Times, coord.Topics) coord.Outcome {
+func (*toy) Loaded(coord.Times, coord.Cluster)  {}
+func (m *toy) Tick(coord.Times, coord.Cluster) coord.Outcome {
 	if m.found+m.wrote > 0 {
 		return coord.Outcome{}
 	}

@@ -16,9 +16,7 @@ import (
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/policy/sasl"
-	"github.com/moldau/moldau/disk/osfs"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
 )
 
@@ -126,27 +124,6 @@ func TestUserGroups(t *testing.T) {
 	}
 	if want := [...]int16{0, denied, denied, denied, denied, 0, 0}; got != want {
 		t.Errorf("delegation token requests: got %v, want %v", got, want)
-	}
-}
-
-func TestUserGroupsNeedTheirLevel(t *testing.T) {
-	n := newNode(t, 1, broker.Config{Settings: nodeSettings(t, append(firstDirectory(t), groupProperties()...)...), FS: osfs.New(), Security: groupTokens()})
-	n.begin()
-	n.awaitReady()
-	defer n.stop()
-	if rejection := n.client().presentToken("alice/ops"); !strings.Contains(rejection, "requires cluster level 3") {
-		t.Errorf("a token at level 2: %q", rejection)
-	}
-	admin := n.client()
-	admin.logIn(sasl.NewPlainClient("node", "s"), sasl.Plain)
-	if code := kafka.ErrorCode(admin.createACLOnAllTopics("Group:temps", kmsg.ACLPermissionTypeDeny)); code != kafka.ErrInvalidRequest {
-		t.Errorf("an ACL at level 2: %s", code)
-	}
-	admin.roundTrip(&kmsg.UpdateFeaturesRequest{Version: 1, TimeoutMillis: 10_000, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
-		{Feature: metaimage.FeatureLevels, MaxVersionLevel: int16(metaimage.LevelUserGroups), UpgradeType: 1},
-	}})
-	if code := n.client().withToken("root/admins").createACLOnAllTopics("Group:temps", kmsg.ACLPermissionTypeDeny); code != 0 {
-		t.Errorf("an ACL after the finalization: %s", kafka.ErrorCode(code))
 	}
 }
 

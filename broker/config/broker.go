@@ -54,6 +54,9 @@ type Broker struct {
 	// ServicesSecret is the source of the passwords of services that share their users. It may be empty.
 	ServicesSecret string
 
+	// AbsentNodes is moldau.upgrade.absent.nodes.
+	AbsentNodes []int32
+
 	Voters []Voter  // controller.quorum.voters; empty for a standalone or joining node
 	Join   []string // controllers of a running cluster (host:port), excluding this node
 	// OwnJoin is this node's own address in controller.quorum.bootstrap.servers.

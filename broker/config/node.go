@@ -3,6 +3,7 @@ package config
 import (
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -42,6 +43,13 @@ func (l *loader) quorum(b *Broker, v func(string) Value) {
 	voters, err := parseVoters(v("controller.quorum.voters").List)
 	l.failErr(err)
 	b.Voters = voters
+	for _, text := range v("moldau.upgrade.absent.nodes").List {
+		id, err := strconv.ParseInt(text, 10, 32)
+		if err != nil || id < 0 {
+			l.fail("invalid value %q for moldau.upgrade.absent.nodes: must be a node ID", text)
+		}
+		b.AbsentNodes = append(b.AbsentNodes, int32(id))
+	}
 	voter := slices.ContainsFunc(voters, func(o Voter) bool { return o.ID == b.NodeID })
 	roles := v("process.roles").List
 	joinsAsBroker := l.set("controller.quorum.bootstrap.servers") && !l.controllerListener(v) && !l.votes

@@ -24,6 +24,9 @@ func moldauEntries() []Entry {
 			Doc: "The maximum difference between a node's wall clock and the cluster's median time. A node that exceeds it reports the skew and suspends time-based expiration."},
 		{Name: "moldau.disk.stall.ms", Type: Int, Scope: ScopeBroker, Default: value("1000"), Valid: between{10, 600_000}, Importance: Medium,
 			Doc: "How long a disk operation may block before the node reports the log directory as stalled and places no new replicas in it. An active controller with a stalled metadata log resigns."},
+		{Name: "moldau.upgrade.absent.nodes", Type: List, Scope: ScopeBroker, Default: value(""), Importance: Low,
+			Doc: "The IDs of stopped nodes that must not delay the upgrade of a cluster below level 4. Set it on " +
+				"all controllers. Such a node stays registered, and can return only with version 0.5.0 or later."},
 		{Name: "moldau.demotion.enable", Type: Boolean, Scope: ScopeBroker, Default: value("true"), Dynamic: Cluster, Importance: Medium,
 			Doc: "Whether the controller may demote this broker while its disk or network is much slower than its peers'. A demoted broker gives up its leaderships and leaves the ISRs that can spare it. Setting this to false ends a demotion."},
 		{Name: "moldau.disk.direct", Type: Boolean, Scope: ScopeBroker, Default: value("true"), Importance: Low,
@@ -81,7 +84,8 @@ func moldauEntries() []Entry {
 		{Name: "moldau.sasl.oauthbearer.groups.claim.delimiter", Type: String, Scope: ScopeBroker, Default: value(","), Importance: Low, Protects: true,
 			Doc: "The separator of the names in a groups claim that is a string: one character, space or none."},
 		{Name: "moldau.sasl.oauthbearer.groups.claim.name", Type: String, Scope: ScopeBroker, Importance: Medium, Protects: true,
-			Doc: "The token claim that contains the user's groups, for ACLs with the principal Group:NAME. Dots select a nested claim. It requires cluster level 3."},
+			Doc: "The token claim that contains the user's groups, for ACLs with the principal Group:NAME. Dots " +
+				"select a nested claim."},
 		{Name: "moldau.sasl.oauthbearer.required.scopes", Type: List, Scope: ScopeBroker, Default: value(""), Importance: Medium, Protects: true,
 			Doc: "The scopes that an OAuth token must have. All listed scopes are required."},
 		{Name: "moldau.service.memory.bytes", Type: Long, Scope: ScopeBroker, Default: value("536870912"), Valid: atLeast{64 << 20}, Importance: Low,

@@ -7,11 +7,14 @@ func zoneEntries() []Entry {
 	paths := oneOf{zones.PathNetwork, zones.PathStore}
 	return []Entry{
 		{Name: zones.PathProperty, Type: String, Scope: ScopeTopic, Default: value(zones.PathNetwork), Valid: paths, Dynamic: Cluster, Importance: Medium,
-			Doc: "How records reach the followers in other racks. With store, they pass through the object store, and writes with acks=all take a few hundred milliseconds. They use the network while the store fails. It requires moldau.store.url, broker.rack and cluster level 4."},
+			Doc: "How records reach the followers in other racks. With store, they pass through the object " +
+				"store, and writes with acks=all take a few hundred milliseconds. They use the network while " +
+				"the store fails. It requires moldau.store.url and broker.rack."},
 		{Name: zones.PathProperty, Type: String, Scope: ScopeBroker, Default: value(zones.PathNetwork), Valid: paths, Dynamic: Cluster, Importance: Medium,
 			Doc: "The moldau.replication.path of new topics, except internal topics, the topics of services, and topics whose names start with an underscore. A change does not affect existing topics. In a properties file, it takes effect only on the controllers."},
 		{Name: zones.LeaderRacksProperty, Type: List, Scope: ScopeTopic, Default: value(""), Dynamic: Cluster, Importance: Medium,
-			Doc: "The racks in which the topic's leaders should be, in any order. If no replica in those racks can lead, another replica does. It requires cluster level 4."},
+			Doc: "The racks in which the topic's leaders should be, in any order. If no replica in those racks " +
+				"can lead, another replica does."},
 	}
 }
 

@@ -35,9 +35,6 @@ func (m *Machine) createACLs(req *kmsg.CreateACLsRequest) ([]metarecord.Record, 
 		if err := rule.Check(); err != nil {
 			text := err.Error()
 			res.ErrorCode, res.ErrorMessage = int16(kafka.ErrInvalidRequest), &text
-		} else if !there[rule] && rule.ForGroup() && m.img.Level() < metaimage.LevelUserGroups {
-			res.ErrorCode = int16(kafka.ErrInvalidRequest)
-			res.ErrorMessage = new("An ACL for a Group principal requires cluster level 3. Upgrade all nodes and run 'moldau cluster finalize'.")
 		} else if !there[rule] {
 			there[rule] = true
 			records = append(records, aclRecord(m.newACLID(made), rule))

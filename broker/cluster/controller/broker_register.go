@@ -111,18 +111,7 @@ func (m *Machine) checkRegistration(req *kmsg.BrokerRegistrationRequest, dirs []
 			return kafka.ErrUnsupportedVersion
 		}
 	}
-	// Version 0.3.0 would serve the consumers of an unfinished restore.
-	if !supportsLevel(req.Features, metaimage.LevelTopicRestores) && restoresTopic(m.img) {
-		return kafka.ErrUnsupportedVersion
-	}
 	return kafka.ErrNone
-}
-
-// supportsLevel reports whether a broker supports a cluster level.
-func supportsLevel(features []kmsg.BrokerRegistrationRequestFeature, level metaimage.Level) bool {
-	return slices.ContainsFunc(features, func(f kmsg.BrokerRegistrationRequestFeature) bool {
-		return f.Name == metaimage.FeatureLevels && f.MaxSupportedVersion >= int16(level)
-	})
 }
 
 // supportsFeature reports whether a broker supports the finalized level of a feature. The only

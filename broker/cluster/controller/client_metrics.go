@@ -7,17 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/policy/telemetry"
 )
 
 // checkSubscription returns an error if configs cannot be set on a client metrics subscription.
 func (x *decisionBuilder) checkSubscription(name string) *apiError {
-	switch {
-	case name == "":
+	if name == "" {
 		return apiErrorf(kafka.ErrInvalidRequest, "The name of a client metrics subscription must not be empty.")
-	case x.img.Level() < metaimage.LevelGroupProtocols:
-		return apiErrorf(kafka.ErrUnsupportedVersion, "Not all nodes of the cluster support client telemetry. Upgrade the nodes that run an older version.")
 	}
 	return nil
 }

@@ -56,5 +56,4 @@ func TestSubscriptionValidation(t *testing.T) {
 		})
 	}
 	newFixture(t).alter(kafka.ErrInvalidRequest, metaimage.Resource{Type: r.Type}, "interval.ms=100")
-	newFixtureAt(t, metaimage.LevelGroupProtocols-1).alter(kafka.ErrUnsupportedVersion, r, "interval.ms=100")
 }

@@ -64,6 +64,8 @@ type Config struct {
 	Supported []FeatureRange
 	// FirstLevel is the level of a new cluster. Zero means the newest level. Only tests lower it.
 	FirstLevel int16
+	// AbsentNodes is moldau.upgrade.absent.nodes.
+	AbsentNodes []int32
 	// Restored, if not empty, holds the records of a backup. They replace Bootstrap.
 	Restored []metarecord.Record
 
@@ -100,7 +102,7 @@ func SupportedFeatures() []FeatureRange {
 }
 
 // protocolFeatures returns the features that select client protocols, at their highest levels. A
-// cluster finalizes these levels when it reaches metaimage.LevelGroupProtocols. An operator can
+// cluster finalizes these levels when it reaches metaimage.LevelEntries. An operator can
 // then set any level from 0 to the highest.
 func protocolFeatures() []FeatureLevel {
 	return []FeatureLevel{

@@ -38,12 +38,6 @@ func (x *decisionBuilder) configConsequences(r metaimage.Resource, after namedSe
 		if rejected := x.checkRetention(r.Name, &before, next); rejected != nil {
 			return nil, rejected
 		}
-		if rejected := x.checkReplicaTarget(after); rejected != nil {
-			return nil, rejected
-		}
-		if rejected := x.checkSchemaValidation(after); rejected != nil {
-			return nil, rejected
-		}
 		if rejected := x.checkLeaderRacks(before.Topic, after); rejected != nil {
 			return nil, rejected
 		}

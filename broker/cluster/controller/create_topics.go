@@ -115,12 +115,6 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 	if rejected := c.x.checkTiering(requested.Topic, TopicPolicy{}, c.x.m.cfg.Configs.TopicPolicy(layers)); rejected != nil {
 		return rejected
 	}
-	if rejected := c.x.checkReplicaTarget(values); rejected != nil {
-		return rejected
-	}
-	if rejected := c.x.checkSchemaValidation(values); rejected != nil {
-		return rejected
-	}
 	if rejected := c.x.checkLeaderRacks(noSettings{}, values); rejected != nil {
 		return rejected
 	}
@@ -139,7 +133,7 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 	}
 	topic := &metarecord.Topic{
 		Name: requested.Topic, TopicID: c.newID(),
-		KafkaHash: requested.Topic == kafka.OffsetsTopicName && c.x.img.Level() >= metaimage.LevelGroupHash,
+		KafkaHash: requested.Topic == kafka.OffsetsTopicName,
 	}
 	records := []metarecord.Record{topic}
 	for _, s := range explicit {

@@ -21,7 +21,7 @@ const (
 
 // reviewDemotions starts or ends one demotion (rule C5).
 func (x *decisionBuilder) reviewDemotions(t Times) {
-	if x.img.Level() < metaimage.LevelDemotion {
+	if x.img.Outdated() { // an older leader would add the broker to the ISR again
 		return
 	}
 	for id, b := range x.img.Brokers() {

@@ -3,8 +3,6 @@ package controller
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/policy/quota"
 )
@@ -12,8 +10,6 @@ import (
 // dispatch handles one request and returns its records and reply.
 func (m *Machine) dispatch(t Times, by *quota.Payer, req kmsg.Request) ([]metarecord.Record, kmsg.Response) {
 	switch req := req.(type) {
-	case *kmsg.CreateDelegationTokenRequest, *kmsg.RenewDelegationTokenRequest, *kmsg.ExpireDelegationTokenRequest:
-		return m.dispatchToken(t, by, req)
 	case *kmsg.BrokerHeartbeatRequest:
 		return m.heartbeat(t, req)
 	case *kmsg.AlterPartitionRequest:
@@ -33,6 +29,20 @@ func (m *Machine) dispatch(t Times, by *quota.Payer, req kmsg.Request) ([]metare
 		return m.allocateProducerIDs(req)
 	case *kmsg.AssignReplicasToDirsRequest:
 		return m.assignReplicasToDirs(req)
+	case *kmsg.ListPartitionReassignmentsRequest:
+		return m.listPartitionReassignments(req)
+	}
+	if m.img.Outdated() {
+		return nil, m.rejectOutdated(req)
+	}
+	return m.dispatchAdmin(t, by, req)
+}
+
+// dispatchAdmin handles the requests with which clients change the metadata.
+func (m *Machine) dispatchAdmin(t Times, by *quota.Payer, req kmsg.Request) ([]metarecord.Record, kmsg.Response) {
+	switch req := req.(type) {
+	case *kmsg.CreateDelegationTokenRequest, *kmsg.RenewDelegationTokenRequest, *kmsg.ExpireDelegationTokenRequest:
+		return m.dispatchToken(t, by, req)
 	case *kmsg.CreateTopicsRequest:
 		return m.createTopics(req)
 	case *kmsg.DeleteTopicsRequest:
@@ -49,22 +59,6 @@ func (m *Machine) dispatch(t Times, by *quota.Payer, req kmsg.Request) ([]metare
 		return m.updateFeatures(req)
 	case *kmsg.AlterPartitionAssignmentsRequest:
 		return m.alterPartitionAssignments(req)
-	case *kmsg.ListPartitionReassignmentsRequest:
-		return m.listPartitionReassignments(req)
-	}
-	return m.dispatchSecurity(req)
-}
-
-// dispatchSecurity handles requests for ACLs, SCRAM credentials and quotas. It accepts them only
-// when every node enforces them. Before that, they would give a false sense of protection.
-func (m *Machine) dispatchSecurity(req kmsg.Request) ([]metarecord.Record, kmsg.Response) {
-	switch req.(type) {
-	case *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest, *kmsg.AlterUserSCRAMCredentialsRequest, *kmsg.AlterClientQuotasRequest:
-		if m.img.Level() < metaimage.LevelSecurity {
-			return nil, ErrorReply(req, kafka.ErrUnsupportedVersion, "Not all nodes of the cluster enforce this yet. Upgrade the nodes that run an older version.")
-		}
-	}
-	switch req := req.(type) {
 	case *kmsg.CreateACLsRequest:
 		return m.createACLs(req)
 	case *kmsg.DeleteACLsRequest:

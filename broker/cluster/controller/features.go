@@ -2,7 +2,6 @@ package controller
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -97,8 +96,6 @@ func (m *Machine) checkFeatureUpdate(req *kmsg.UpdateFeaturesRequest, u *kmsg.Up
 		return invalid("Local controller %d does not support this feature.", m.cfg.NodeID)
 	case level < supported.Min || level > supported.Max:
 		return invalid("Local controller %d only supports versions %d-%d", m.cfg.NodeID, supported.Min, supported.Max)
-	case m.img.Level() < metaimage.LevelGroupProtocols && slices.ContainsFunc(protocolFeatures(), func(f FeatureLevel) bool { return f.Name == u.Feature }):
-		return invalid("Not all nodes of the cluster support this feature. Upgrade the nodes that run an older version.")
 	case level < now && !downgrade:
 		return invalid("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.")
 	case level > now && downgrade:

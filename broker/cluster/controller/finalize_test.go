@@ -34,7 +34,7 @@ func updateFeature(m *Machine, name string, level int16, upgradeType int8, dryRu
 	return len(d.Records), message
 }
 
-// TestFinalize starts with node 1, which supports level 3, and at most one other registration.
+// TestFinalize starts with node 1, which supports level 5, and at most one other registration.
 func TestFinalize(t *testing.T) {
 	const levels = metaimage.FeatureLevels
 	for _, c := range []struct {
@@ -45,23 +45,24 @@ func TestFinalize(t *testing.T) {
 		dryRun, downgrade bool
 		rejection         string
 	}{
-		{name: "all nodes upgraded", from: 2, to: 3, voters: []int32{1}},
-		{name: "stopped after its upgrade", from: 2, to: 3, other: brokerAt(2, 3, true)},
-		{name: "dry run", from: 2, to: 3, dryRun: true},
-		{name: "repeated", from: 3, to: 3, voters: []int32{1, 2}},
-		{name: "old broker", from: 2, to: 3, other: brokerAt(2, 2, false), rejection: ": broker 2"},
-		{name: "stopped old broker", from: 2, to: 3, other: brokerAt(2, 2, true), dryRun: true, rejection: ": broker 2"},
-		{name: "broker without levels", from: 0, to: 3, other: brokerRecord(2, true), rejection: ": broker 2"},
-		{name: "old controller", from: 2, to: 3, other: controllerWith(2, levels, 2), rejection: ": controller 2"},
-		{name: "unknown voter", from: 2, to: 3, voters: []int32{1, 2}, rejection: ": controller 2 (never registered)"},
-		{name: "unknown level", from: 2, to: metaimage.LevelNewest + 1, rejection: "Local controller 1 only supports"},
-		{name: "before level 2", from: 1, to: 3, rejection: "has not reached level 2"},
-		{name: "lower level", from: 3, to: 2, rejection: "cannot be downgraded"},
-		{name: "downgrade", from: 3, to: 0, downgrade: true, rejection: "cannot be downgraded"},
-		{name: "downgrade to a higher level", from: 2, to: 3, downgrade: true, rejection: "cannot be downgraded"},
+		{name: "all nodes upgraded", from: 4, to: 5, voters: []int32{1}},
+		{name: "stopped after its upgrade", from: 4, to: 5, other: brokerAt(2, 5, true)},
+		{name: "dry run", from: 4, to: 5, dryRun: true},
+		{name: "repeated", from: 5, to: 5, voters: []int32{1, 2}},
+		{name: "old broker", from: 4, to: 5, other: brokerAt(2, 4, false), rejection: ": broker 2"},
+		{name: "stopped old broker", from: 4, to: 5, other: brokerAt(2, 4, true), dryRun: true,
+			rejection: ": broker 2"},
+		{name: "broker without levels", from: 4, to: 5, other: brokerRecord(2, true), rejection: ": broker 2"},
+		{name: "old controller", from: 4, to: 5, other: controllerWith(2, levels, 4), rejection: ": controller 2"},
+		{name: "unknown voter", from: 4, to: 5, voters: []int32{1, 2}, rejection: ": controller 2 (never registered)"},
+		{name: "unknown level", from: 4, to: metaimage.LevelNewest + 1, rejection: "Local controller 1 only supports"},
+		{name: "outdated", from: 3, to: 5, rejection: "requires cluster level 4"},
+		{name: "lower level", from: 5, to: 4, rejection: "cannot be downgraded"},
+		{name: "downgrade", from: 5, to: 0, downgrade: true, rejection: "cannot be downgraded"},
+		{name: "downgrade to a higher level", from: 4, to: 5, downgrade: true, rejection: "cannot be downgraded"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			log := []metarecord.Record{atLevel(c.from, 0), brokerAt(1, 3, false), controllerWith(1, levels, 3)}
+			log := []metarecord.Record{atLevel(c.from, 0), brokerAt(1, 5, false), controllerWith(1, levels, 5)}
 			if c.other != nil {
 				log = append(log, c.other)
 			}

@@ -8,11 +8,8 @@ import (
 // checkGroupResource returns an error if configs cannot be set on the group. The group does not
 // need to exist, and its configs remain when it is deleted, as in Kafka.
 func (x *decisionBuilder) checkGroupResource(name string) *apiError {
-	switch {
-	case name == "":
+	if name == "" {
 		return apiErrorf(kafka.ErrInvalidRequest, "Default group resources are not allowed.")
-	case x.img.Level() < metaimage.LevelGroupProtocols:
-		return apiErrorf(kafka.ErrUnsupportedVersion, "Not all nodes of the cluster support group configurations. Upgrade the nodes that run an older version.")
 	}
 	return nil
 }

@@ -19,6 +19,4 @@ func TestGroupConfigs(t *testing.T) {
 	f.alter(kafka.ErrInvalidConfig, group, "consumer.heartbeat.interval.ms=50000")
 	f.alter(kafka.ErrNone, group, "consumer.heartbeat.interval.ms=50000", "-consumer.session.timeout.ms")
 	f.checkConfigs(group, "consumer.heartbeat.interval.ms=50000")
-
-	newFixtureAt(t, metaimage.LevelGroupProtocols-1).alter(kafka.ErrUnsupportedVersion, group, timeout)
 }

@@ -142,7 +142,7 @@ func TestDemotion(t *testing.T) {
 		{"the peers are idle", metaimage.LevelNewest, healthyPartition(), "2", reports{1: slow, 2: fast, 3: {}}, 1, ids{1, 2, 3}},
 		{"slower, but fast enough", metaimage.LevelNewest, healthyPartition(), "2", reports{1: syncsIn(50 * time.Millisecond), 2: fast, 3: fast}, 1, ids{1, 2, 3}},
 		{"disabled", metaimage.LevelNewest, healthyPartition(), "2", reports{1: exempt, 2: fast, 3: fast}, 1, ids{1, 2, 3}},
-		{"not finalized", metaimage.LevelDemotion - 1, healthyPartition(), "2", oneSlow, 1, ids{1, 2, 3}},
+		{"outdated", metaimage.LevelOldest - 1, healthyPartition(), "2", oneSlow, 1, ids{1, 2, 3}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFixtureAt(t, c.level, append(ordersTopic(c.partition), ordersConfigs("min.insync.replicas="+c.minInsync)...)...)

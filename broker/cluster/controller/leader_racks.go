@@ -17,13 +17,8 @@ func leaderRacksIn(s Settings) leaderracks.Racks {
 	return zones.ParseRacks(value)
 }
 
-// checkLeaderRacks rejects the property while an older controller would ignore it. It also rejects a new
-// rack without brokers, which is probably misspelled.
+// checkLeaderRacks rejects a new rack without brokers, which is probably misspelled.
 func (x *decisionBuilder) checkLeaderRacks(before, after Settings) *apiError {
-	_, set := after.Get(zones.LeaderRacksProperty)
-	if set && x.img.Level() < metaimage.LevelZones {
-		return apiErrorf(kafka.ErrInvalidConfig, "%s requires cluster level %d. Run moldau cluster finalize.", zones.LeaderRacksProperty, metaimage.LevelZones)
-	}
 	for _, rack := range leaderRacksIn(after) {
 		if !slices.Contains(leaderRacksIn(before), rack) && !x.hasRack(rack) {
 			return apiErrorf(kafka.ErrInvalidConfig, "%s lists the rack %s, but no broker has that broker.rack.", zones.LeaderRacksProperty, rack)

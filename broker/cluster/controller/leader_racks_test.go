@@ -43,15 +43,13 @@ func (f *fixture) wantElections(n int32) {
 
 func TestLeaderRacksAreValidated(t *testing.T) {
 	for _, c := range []struct {
-		level metaimage.Level
 		racks string
 		want  kafka.ErrorCode
 	}{
-		{metaimage.LevelZones, "a, d", kafka.ErrNone},
-		{metaimage.LevelZones, "a,x", kafka.ErrInvalidConfig},
-		{metaimage.LevelZones - 1, "a", kafka.ErrInvalidConfig},
+		{"a, d", kafka.ErrNone},
+		{"a,x", kafka.ErrInvalidConfig},
 	} {
-		f := newFixtureAt(t, c.level, append(rackedBrokers(), ordersTopic(healthyPartition())...)...)
+		f := newFixture(t, append(rackedBrokers(), ordersTopic(healthyPartition())...)...)
 		f.create(c.want, requestedTopic("new", 1, 1, zones.LeaderRacksProperty+"="+c.racks))
 		f.alter(c.want, ordersResource, zones.LeaderRacksProperty+"="+c.racks)
 	}

@@ -2,11 +2,14 @@ package controller
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 // RegisteredFeatures returns the features that a node lists in its registrations: Kafka's features
@@ -15,35 +18,43 @@ func RegisteredFeatures() []FeatureRange {
 	return append(SupportedFeatures(), FeatureRange{Name: metaimage.FeatureLevels, Min: int16(metaimage.LevelNone), Max: int16(metaimage.LevelNewest)})
 }
 
-// RaiseLevel raises the cluster level to the highest level that all brokers and the given voters
-// support, but not to a level that must be finalized. An offline broker counts until it is
-// unregistered, because it may return with the same version. A voter that never registered as a
-// controller supports no level. The returned records are one batch, and are usually empty.
+// RaiseLevel raises an outdated cluster to metaimage.LevelOldest once all brokers and the given voters
+// support that level. A stopped node counts with its last registration, because it may return with the
+// same version, unless Config.AbsentNodes lists it. The returned records are one batch, and are
+// usually empty.
 func (m *Machine) RaiseLevel(voters []int32) []metarecord.Record {
-	if !m.active || m.img.Level() >= clusterlevel.AutomaticMax || m.img.InTransaction() {
+	if !m.active || !m.img.Outdated() || m.img.InTransaction() {
 		return nil
 	}
-	to := metaimage.Level(clusterlevel.AutomaticMax)
-	for _, b := range m.img.Brokers() {
-		to = min(to, levelOf(b.Features))
+	for id, b := range m.img.Brokers() {
+		absent := b.Fenced && slices.Contains(m.cfg.AbsentNodes, id)
+		if !absent && metaimage.LevelOf(b.Features) < metaimage.LevelOldest {
+			return nil
+		}
 	}
 	for _, id := range voters {
 		c := m.img.Controller(id)
-		if c == nil {
+		upgraded := c != nil && metaimage.LevelOf(c.Features) >= metaimage.LevelOldest
+		if !upgraded && !slices.Contains(m.cfg.AbsentNodes, id) {
 			return nil
 		}
-		to = min(to, levelOf(c.Features))
 	}
-	if to <= m.img.Level() {
-		return nil
-	}
-	records := []metarecord.Record{atLevel(to, m.img.MetadataVersion())}
-	if m.img.Level() < metaimage.LevelGroupProtocols && to >= metaimage.LevelGroupProtocols {
+	records := []metarecord.Record{atLevel(metaimage.LevelOldest, m.img.MetadataVersion())}
+	if m.img.Level() < metaimage.LevelEntries {
 		for _, f := range protocolFeatures() {
 			records = append(records, &metarecord.FeatureLevel{Name: f.Name, FeatureLevel: f.Level})
 		}
 	}
 	return m.commit(records)
+}
+
+// rejectOutdated returns the response to an administrative request in an outdated cluster. Such a
+// request comes from a broker of an older release, which could misread or ignore its records.
+func (m *Machine) rejectOutdated(req kmsg.Request) kmsg.Response {
+	message := fmt.Sprintf("Controller %d runs a version that requires cluster level %d. "+
+		"Start it with its previous version, or stop all nodes and start them with the new version.",
+		m.cfg.NodeID, metaimage.LevelOldest)
+	return ErrorReply(req, kafka.ErrUnsupportedVersion, message)
 }
 
 // SetVoters sets the voters for the following UpdateFeatures requests. The metadata does not show a
@@ -64,48 +75,23 @@ func (m *Machine) finalizeObstacle(to metaimage.Level, downgrade bool) string {
 	case to > metaimage.LevelNewest:
 		return fmt.Sprintf("Local controller %d only supports versions 0-%d", m.cfg.NodeID, metaimage.LevelNewest)
 	}
-	behind := m.nodesBelow(to)
+	behind := m.img.NodesBelow(to)
+	for _, id := range m.voters {
+		if m.img.Controller(id) == nil {
+			behind = append(behind, "controller "+itoa(id)+" (never registered)")
+		}
+	}
 	if more := len(behind) - nodesNamedMax; more > 0 {
 		behind = append(behind[:nodesNamedMax], fmt.Sprintf("and %d more", more))
 	}
 	if len(behind) > 0 {
 		return "These nodes do not support the level: " + strings.Join(behind, ", ")
 	}
-	if now < clusterlevel.AutomaticMax { // RaiseLevel also finalizes the protocol features
-		return fmt.Sprintf("The cluster has not reached level %d yet, which it does automatically.", clusterlevel.AutomaticMax)
-	}
 	return ""
-}
-
-// nodesBelow names the brokers and controllers that do not support a level. A stopped node counts
-// with its last registration.
-func (m *Machine) nodesBelow(level metaimage.Level) (names []string) {
-	for id, b := range m.img.Brokers() {
-		if levelOf(b.Features) < level {
-			names = append(names, "broker "+itoa(id))
-		}
-	}
-	for id, c := range m.img.Controllers() {
-		if levelOf(c.Features) < level {
-			names = append(names, "controller "+itoa(id))
-		}
-	}
-	for _, id := range m.voters {
-		if m.img.Controller(id) == nil {
-			names = append(names, "controller "+itoa(id)+" (never registered)")
-		}
-	}
-	return names
 }
 
 // atLevel returns the record that finalizes a cluster level and the metadata.version that goes with
 // it.
 func atLevel(l metaimage.Level, metadataVersion int16) *metarecord.FeatureLevel {
 	return l.Record(max(metadataVersion, l.MetadataVersion()))
-}
-
-// levelOf returns the highest cluster level in a registration's features.
-func levelOf[F metarecord.BrokerFeature | metarecord.ControllerFeature](features []F) metaimage.Level {
-	_, most := rangeOf(features, metaimage.FeatureLevels)
-	return metaimage.Level(most)
 }

@@ -1,7 +1,8 @@
 package controller
 
 import (
-	"bytes"
+	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,57 +13,57 @@ import (
 	"github.com/moldau/moldau/broker/storage/batch"
 )
 
-// TestLevelRises checks that the cluster level rises only when every registered broker and every
-// voter supports it. Nodes of version 0.1.0 register metadata.version 30 and no level.
+// TestLevelRises starts with node 1, which is upgraded, and the registrations of node 2.
 func TestLevelRises(t *testing.T) {
-	first := []metarecord.BrokerFeature{{Name: metaimage.FeatureMetadataVersion, MinSupportedVersion: 30, MaxSupportedVersion: 30}}
-	var now []metarecord.BrokerFeature
-	for _, f := range RegisteredFeatures() {
-		now = append(now, metarecord.BrokerFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
-	}
+	const levels, oldest = metaimage.FeatureLevels, int16(metaimage.LevelOldest)
+	type nodes = []metarecord.Record
+	type ids = []int32
+	oldVoter := controllerWith(2, levels, oldest-1)
 	for _, c := range []struct {
-		what                string
-		brokers, registered [][]metarecord.BrokerFeature // registered is for the controllers
-		voters              []int32
-		rises               bool
+		name           string
+		others         nodes
+		voters, absent ids
+		rises          bool
 	}{
-		{"one node after its upgrade", [][]metarecord.BrokerFeature{now}, [][]metarecord.BrokerFeature{now}, []int32{0}, true},
-		{"one node whose broker has not registered again", [][]metarecord.BrokerFeature{first}, [][]metarecord.BrokerFeature{now}, []int32{0}, false},
-		{"a broker of version 0.1.0", [][]metarecord.BrokerFeature{now, now, first}, [][]metarecord.BrokerFeature{now, now}, []int32{0, 1}, false},
-		{"a voter of version 0.1.0", [][]metarecord.BrokerFeature{now, now}, [][]metarecord.BrokerFeature{now, first}, []int32{0, 1}, false},
-		{"a voter that never registered", [][]metarecord.BrokerFeature{now, now}, [][]metarecord.BrokerFeature{now}, []int32{0, 1}, false},
-		{"a controller of version 0.1.0 without a vote", [][]metarecord.BrokerFeature{now, now}, [][]metarecord.BrokerFeature{now, first}, []int32{0}, true},
+		{name: "one node", voters: ids{1}, rises: true},
+		{name: "version 0.5.0", others: nodes{brokerAt(2, oldest, false), controllerWith(2, levels, oldest)},
+			voters: ids{1, 2}, rises: true},
+		{name: "old broker", others: nodes{brokerAt(2, oldest-1, false)}},
+		{name: "stopped old broker", others: nodes{brokerAt(2, oldest-1, true)}},
+		{name: "broker without levels", others: nodes{brokerRecord(2, true)}},
+		{name: "absent broker", others: nodes{brokerAt(2, oldest-1, true)}, absent: ids{2}, rises: true},
+		{name: "another node is absent", others: nodes{brokerAt(2, oldest-1, true)}, absent: ids{3}},
+		{name: "absent broker that runs", others: nodes{brokerAt(2, oldest-1, false)}, absent: ids{2}},
+		{name: "old voter", others: nodes{oldVoter}, voters: ids{1, 2}},
+		{name: "voter that never registered", voters: ids{1, 2}},
+		{name: "absent voter", others: nodes{oldVoter}, voters: ids{1, 2}, absent: ids{2}, rises: true},
+		{name: "old controller without a vote", others: nodes{oldVoter}, voters: ids{1}, rises: true},
 	} {
-		records := []metarecord.Record{&metarecord.FeatureLevel{Name: metaimage.FeatureMetadataVersion, FeatureLevel: 30}}
-		for id, features := range c.brokers {
-			r := metarecord.NewRegisterBroker()
-			r.BrokerID, r.Features, r.IncarnationID, r.LogDirs = int32(id), features, kafka.UUID{byte(id), 1}, []kafka.UUID{{byte(id), 2}}
-			records = append(records, r)
-		}
-		for id, features := range c.registered {
-			r := &metarecord.RegisterController{ControllerID: int32(id)}
-			for _, f := range features {
-				r.Features = append(r.Features, metarecord.ControllerFeature(f))
+		for from := range metaimage.LevelOldest {
+			newest := int16(metaimage.LevelNewest)
+			log := nodes{atLevel(from, 0), brokerAt(1, newest, true), controllerWith(1, levels, newest)}
+			cfg := testConfig()
+			cfg.AbsentNodes = c.absent
+			m := activeWith(t, cfg, append(log, c.others...)...)
+			m.RaiseLevel(c.voters)
+			img, want := m.Image(), from
+			if c.rises {
+				want = metaimage.LevelOldest
 			}
-			records = append(records, r)
-		}
-		img, _, err := metaimage.New("c").Apply(records, 0, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		m := New(testConfig())
-		m.Activate(img, img.Offset()+1, 2, Times{})
-		raised := m.RaiseLevel(c.voters)
-		if rises := m.Image().Level() == metaimage.LevelGroupProtocols; rises != c.rises || rises != (len(raised) > 0) {
-			t.Errorf("%s: level %d, by %d records", c.what, m.Image().Level(), len(raised))
-		}
-		for _, f := range protocolFeatures() {
-			if got := m.Image().Feature(f.Name); c.rises && got != f.Level || !c.rises && got != 0 {
-				t.Errorf("%s: %s is %d", c.what, f.Name, got)
+			if img.Level() != want || img.MetadataVersion() != want.MetadataVersion() {
+				t.Errorf("%s: level %d became %d, metadata.version %d",
+					c.name, from, img.Level(), img.MetadataVersion())
 			}
-		}
-		if c.rises && (m.Image().MetadataVersion() != metaimage.LevelNewest.MetadataVersion() || m.RaiseLevel(c.voters) != nil) {
-			t.Errorf("%s: metadata.version %d, or the level rises again", c.what, m.Image().MetadataVersion())
+			// From level 2 on, the operator may have lowered the protocol features.
+			finalizes := c.rises && from < metaimage.LevelEntries
+			for _, f := range protocolFeatures() {
+				if got := img.Feature(f.Name); (got == f.Level) != finalizes {
+					t.Errorf("%s: from level %d, %s is %d", c.name, from, f.Name, got)
+				}
+			}
+			if m.RaiseLevel(c.voters) != nil {
+				t.Errorf("%s: from level %d, the level rises again", c.name, from)
+			}
 		}
 	}
 }
@@ -97,37 +98,30 @@ func TestFirstReleaseStopsAtLevel(t *testing.T) {
 	}
 }
 
-// ACLs, SCRAM credentials and quotas are accepted only when every node enforces them.
-func TestProtectionWaitsForAllNodes(t *testing.T) {
-	name := "alice"
-	requests := []kmsg.Request{
-		&kmsg.CreateACLsRequest{Creations: make([]kmsg.CreateACLsRequestCreation, 1)}, &kmsg.DeleteACLsRequest{Filters: make([]kmsg.DeleteACLsRequestFilter, 1)},
-		&kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: name, Mechanism: 1}}},
-		&kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{{
-			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: &name}}, Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1}},
-		}}},
+// An outdated cluster accepts only the requests that keep its nodes running.
+func TestOutdatedClusterRejectsAdministration(t *testing.T) {
+	accepted := []kmsg.Key{
+		kmsg.BrokerHeartbeat, kmsg.AlterPartition, kmsg.BrokerRegistration, kmsg.UnregisterBroker,
+		kmsg.ControllerRegistration, kmsg.UnregisterController, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs,
+		kmsg.ListPartitionReassignments,
 	}
-	for level := metaimage.LevelNone; level <= metaimage.LevelSecurity; level++ {
-		img, _, err := metaimage.New("c").Apply([]metarecord.Record{
-			&metarecord.FeatureLevel{Name: metaimage.FeatureMetadataVersion, FeatureLevel: level.MetadataVersion()}, atLevel(level, level.MetadataVersion()),
-		}, 0, 1)
-		if err != nil {
-			t.Fatal(err)
+	f := newFixtureAt(t, metaimage.LevelOldest-1)
+	for key := range kmsg.Key(kmsg.MaxKey + 1) {
+		if !Handles(int16(key)) {
+			continue
 		}
-		m := New(testConfig())
-		m.Activate(img, img.Offset()+1, 2, Times{})
-		for _, req := range requests {
-			records, resp := m.dispatchSecurity(req)
-			apiError := ErrorReply(req, kafka.ErrUnsupportedVersion, "Not all nodes of the cluster enforce this yet. Upgrade the nodes that run an older version.")
-			rejected := bytes.Equal(resp.AppendTo(nil), apiError.AppendTo(nil))
-			if rejected != (level < metaimage.LevelSecurity) || rejected && records != nil {
-				t.Errorf("level %d, %T: %v, %v", level, req, records, resp)
-			}
+		req := key.Request()
+		d := f.Handle(Times{}, req)
+		rejected := len(d.Records) == 0 && reflect.DeepEqual(d.Reply, f.rejectOutdated(req))
+		if rejected == slices.Contains(accepted, key) {
+			t.Errorf("%s: got %+v", key.Name(), d.Reply)
 		}
 	}
+	f.create(kafka.ErrUnsupportedVersion, requestedTopic("new", 1, 1))
+	newFixtureAt(t, metaimage.LevelOldest).create(kafka.ErrNone, requestedTopic("new", 1, 1))
 }
 
-// The protocol features can be lowered and raised, but only after all nodes support them.
+// The protocol features can be lowered and raised.
 func TestUpdateProtocolFeatures(t *testing.T) {
 	update := func(m *Machine, level int16, upgradeType int8) kafka.ErrorCode {
 		d := m.Handle(Times{}, &kmsg.UpdateFeaturesRequest{Version: 2, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
@@ -149,14 +143,5 @@ func TestUpdateProtocolFeatures(t *testing.T) {
 		if got := m.Image().Feature(metaimage.FeatureShareVersion); got != step.want || (code == kafka.ErrNone) != (got == step.level) {
 			t.Errorf("%+v: share.version is %d: %v", step, got, code)
 		}
-	}
-	old, _, err := img.Apply([]metarecord.Record{atLevel(metaimage.LevelGroupProtocols-1, 33)}, 0, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	m = New(cfg)
-	m.Activate(old, old.Offset()+1, 2, Times{})
-	if code := update(m, 1, upgradeOnly); code != kafka.ErrInvalidUpdateVersion {
-		t.Errorf("share.version can be raised at level %d: %v", old.Level(), code)
 	}
 }

@@ -26,25 +26,7 @@ func (x *decisionBuilder) checkNewMirror(topic string, s Settings) *apiError {
 	if m.ends != "" || m.rewind != "" || m.state.ReadOnly() && m.state != mirrorapi.Starting {
 		return apiErrorf(kafka.ErrInvalidConfig, "A new topic cannot have the %s* properties of another topic.", mirrorapi.ConfigPrefix)
 	}
-	if mirrorapi.Restoring(m.state, m.source) {
-		for id, b := range x.img.Brokers() {
-			if b.Level() < metaimage.LevelTopicRestores {
-				return apiErrorf(kafka.ErrInvalidConfig, "Broker %d runs version 0.3.0, and would serve consumers before the restore is finished. Upgrade or decommission it first.", id)
-			}
-		}
-	}
 	return x.checkMirror(topic, m)
-}
-
-// restoresTopic reports whether the restore of a topic is unfinished.
-func restoresTopic(img *metaimage.Image) bool {
-	for name := range img.Topics() {
-		m := mirrorSettingsOf(topicSettings(img, name).Topic)
-		if mirrorapi.Restoring(m.state, m.source) {
-			return true
-		}
-	}
-	return false
 }
 
 // checkMirror rejects mirror properties on a topic that cannot be a mirror topic.
@@ -53,8 +35,6 @@ func (x *decisionBuilder) checkMirror(topic string, m mirrorSettings) *apiError 
 	case !m.state.Valid():
 		return apiErrorf(kafka.ErrInvalidConfig, "Invalid value %q for %s.", m.state, mirrorapi.StateConfig)
 	case !m.state.ReadOnly():
-	case x.img.Level() < metaimage.LevelMirrors:
-		return apiErrorf(kafka.ErrInvalidConfig, "Not all nodes of the cluster support mirror topics. Upgrade the nodes that run an older version.")
 	case x.m.cfg.FixedTopics[topic] != "":
 		return apiErrorf(kafka.ErrInvalidConfig, "The internal topic %s cannot be a mirror topic.", topic)
 	}

@@ -5,10 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
@@ -46,12 +43,6 @@ func TestCreateMirrorTopic(t *testing.T) {
 			newFixture(t).create(c.want, requestedTopic(c.topic, 1, 1, mirrorConfigs(c.configs)...))
 		})
 	}
-}
-
-func TestMirrorsWaitForAllNodes(t *testing.T) {
-	f := newFixtureAt(t, metaimage.LevelMirrors-1, ordersTopic(healthyPartition())...)
-	f.create(kafka.ErrInvalidConfig, requestedTopic("new", 1, 1, mirrorConfigs("state=starting")...))
-	f.alter(kafka.ErrInvalidConfig, ordersResource, mirrorConfigs("state=reversing")...)
 }
 
 // TestChangeMirrorTopic checks the state changes of ADR 0051, and when the other properties may
@@ -112,39 +103,5 @@ func TestRewindMirrorTopic(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// A broker of version 0.3.0 would serve the consumers of an unfinished restore.
-func TestRestoreExcludesOlderBrokers(t *testing.T) {
-	const restore = "state=starting source=" + mirrorapi.BackupSource + "/b/1"
-	for level, want := range map[metaimage.Level]struct{ create, register kafka.ErrorCode }{
-		metaimage.LevelTopicRestores - 1: {kafka.ErrInvalidConfig, kafka.ErrUnsupportedVersion},
-		metaimage.LevelTopicRestores:     {kafka.ErrNone, kafka.ErrNone},
-	} {
-		var brokers []metarecord.Record
-		for id := int32(1); id <= 4; id++ {
-			b := brokerRecord(id, id == 4)
-			b.Features = []metarecord.BrokerFeature{{Name: metaimage.FeatureLevels, MaxSupportedVersion: int16(metaimage.LevelNewest)}}
-			if b.Fenced {
-				b.Features[0].MaxSupportedVersion = int16(level)
-			}
-			brokers = append(brokers, b)
-		}
-		f := newFixtureAt(t, metaimage.LevelMirrors, brokers...)
-		req := &kmsg.BrokerRegistrationRequest{
-			BrokerID: 5, Listeners: make([]kmsg.BrokerRegistrationRequestListener, 1),
-			Features: []kmsg.BrokerRegistrationRequestFeature{
-				{Name: metaimage.FeatureMetadataVersion, MaxSupportedVersion: level.MetadataVersion()},
-				{Name: metaimage.FeatureLevels, MaxSupportedVersion: int16(level)},
-			},
-		}
-		if got := f.checkRegistration(req, nil); got != kafka.ErrNone {
-			t.Errorf("level %d: the registration without a restore returns %s", level, got.Name())
-		}
-		f.create(want.create, requestedTopic("new", 1, 1, mirrorConfigs(restore)...))
-		if got := newMirrorFixture(t, restore).checkRegistration(req, nil); got != want.register {
-			t.Errorf("level %d: the registration during a restore returns %s", level, got.Name())
-		}
 	}
 }

@@ -6,16 +6,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // commitProposal commits the entries and roots that a node proposes. The entries are accepted
 // together or not at all. Each root has its own result. A repeated proposal succeeds again.
 func (m *Machine) commitProposal(req *kmsg.AlterPartitionRequest) ([]metarecord.Record, kmsg.Response) {
-	if m.img.Level() < metaimage.LevelStore {
-		return nil, ErrorReply(req, kafka.ErrUnsupportedVersion, "")
-	}
 	p, err := metarecord.ProposalOf(req)
 	if err != nil {
 		return nil, ErrorReply(req, kafka.ErrInvalidRequest, "")

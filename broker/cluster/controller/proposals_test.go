@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
@@ -137,9 +136,4 @@ func TestProposeFirstRoots(t *testing.T) {
 	if codes := f.propose(kafka.ErrNone, 1, fixtureBrokerEpoch, p); !slices.Equal(codes, want) || f.orders(0).Root == nil || f.orders(1).Root == nil {
 		t.Errorf("got %v, want %v and two roots", codes, want)
 	}
-}
-
-func TestProposalsWaitForAllNodes(t *testing.T) {
-	p := metarecord.NoOp{Entries: []metarecord.Entry{{Key: "a", Version: 1}}}
-	newFixtureAt(t, metaimage.LevelStore-1).propose(kafka.ErrUnsupportedVersion, 1, fixtureBrokerEpoch, p)
 }

@@ -52,14 +52,6 @@ func (x *decisionBuilder) reachableTarget(topic string) int {
 	return want
 }
 
-// checkReplicaTarget rejects the property while an older release may have to read it.
-func (x *decisionBuilder) checkReplicaTarget(s Settings) *apiError {
-	if _, set := s.Get(ownership.ReplicasProperty); set && x.img.Level() < metaimage.LevelReplicaTargets {
-		return apiErrorf(kafka.ErrInvalidConfig, "%s requires cluster level %d. Run moldau cluster finalize.", ownership.ReplicasProperty, metaimage.LevelReplicaTargets)
-	}
-	return nil
-}
-
 // checkShrinking rejects a removal of replicas that the controller would undo.
 func (x *decisionBuilder) checkShrinking(topic string, before, after int) *apiError {
 	if after >= before || after >= x.reachableTarget(topic) {

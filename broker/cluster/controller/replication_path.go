@@ -20,10 +20,7 @@ func usesStore(s Settings) bool {
 
 // checkPath rejects the property, of a topic or as the default, if the path that it selects cannot work.
 func (x *decisionBuilder) checkPath(before, after Settings) *apiError {
-	_, set := after.Get(zones.PathProperty)
 	switch {
-	case set && x.img.Level() < metaimage.LevelZones:
-		return apiErrorf(kafka.ErrInvalidConfig, "%s requires cluster level %d. Run moldau cluster finalize.", zones.PathProperty, metaimage.LevelZones)
 	case !usesStore(after) || usesStore(before):
 		return nil
 	case x.img.Entry(metaimage.EntryStoreID) == nil:

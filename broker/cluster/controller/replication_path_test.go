@@ -16,15 +16,13 @@ func TestStorePathIsRejectedWithItsCause(t *testing.T) {
 	store := []metarecord.Record{&metarecord.NoOp{Entries: []metarecord.Entry{{Key: metaimage.EntryStoreID, Version: 1, Value: []byte("id")}}}}
 	complete := slices.Concat(rackedBrokers(), store)
 	for _, c := range []struct {
-		level   metaimage.Level
 		records []metarecord.Record
 		cause   string
 	}{
-		{metaimage.LevelZones - 1, complete, "moldau cluster finalize"},
-		{metaimage.LevelZones, rackedBrokers(), "moldau.store.url"},
-		{metaimage.LevelZones, slices.Concat(rackedBrokers()[:3], store), "broker 4 has none"},
+		{rackedBrokers(), "moldau.store.url"},
+		{slices.Concat(rackedBrokers()[:3], store), "broker 4 has none"},
 	} {
-		f := newFixtureAt(t, c.level, slices.Concat(c.records, ordersTopic(healthyPartition()))...)
+		f := newFixture(t, slices.Concat(c.records, ordersTopic(healthyPartition()))...)
 		f.alter(kafka.ErrInvalidConfig, ordersResource, storePath)
 		message := f.create(kafka.ErrInvalidConfig, requestedTopic("new", 1, 1, storePath)).Topics[0].ErrorMessage
 		if !strings.Contains(*message, c.cause) {

@@ -22,7 +22,7 @@ func (c *creation) createStateTopic(requested *kmsg.CreateTopicsRequestTopic, re
 		return apiErrorf(kafka.ErrUnknownTopicOrPartition, "Topic '%s' held the state of a service, and was deleted.", requested.Topic)
 	}
 	rejected := c.create(requested, res)
-	if !known && (exists || rejected == nil) && img.Level() >= metaimage.LevelStateTopics {
+	if !known && (exists || rejected == nil) {
 		c.x.records = append(c.x.records, &metarecord.NoOp{Entries: append(excessStateTopic(img), img.NextEntry(key, nil))})
 	}
 	return rejected

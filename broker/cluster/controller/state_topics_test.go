@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/protocol/stateapi"
 )
 
@@ -34,13 +33,6 @@ func TestDeletedStateTopicIsNotCreatedAgain(t *testing.T) {
 	}
 	f.create(kafka.ErrInvalidPartitions, stateTopic("rejected", 0))
 	f.create(kafka.ErrNone, stateTopic("rejected", 1))
-}
-
-func TestStateTopicsWaitForTheFinalization(t *testing.T) {
-	f := newFixtureAt(t, metaimage.LevelStateTopics-1)
-	f.create(kafka.ErrNone, stateTopic("state", 1))
-	f.deleteTopic("state")
-	f.create(kafka.ErrNone, stateTopic("state", 1))
 }
 
 func TestDeletedStateTopicsAreLimited(t *testing.T) {

@@ -27,9 +27,6 @@ func (m *Machine) tenantsAt(img *metaimage.Image) *tenancy.Set {
 // alterTenant creates, changes or deletes a tenant, together with the ACLs of its members. A tenant
 // without properties does not exist. The empty name is the cluster's topic policy.
 func (x *decisionBuilder) alterTenant(name string, edits []configEdit) *apiError {
-	if x.img.Level() < metaimage.LevelTenants {
-		return apiErrorf(kafka.ErrUnsupportedVersion, "Not all nodes of the cluster enforce tenants yet. Upgrade the nodes that run an older version.")
-	}
 	set := x.m.tenantsAt(x.img)
 	before, after := set.Properties(name), set.Properties(name)
 	for _, e := range edits {

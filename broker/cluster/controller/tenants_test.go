@@ -118,7 +118,3 @@ func TestTenantLimit(t *testing.T) {
 	f.alter(kafka.ErrNone, tenantResource("last"), "max.bytes=1")
 	f.alter(kafka.ErrNone, tenantResource(""), "topic.partitions.max=1")
 }
-
-func TestTenantsWaitForAllNodes(t *testing.T) {
-	newFixtureAt(t, metaimage.LevelTenants-1).alter(kafka.ErrUnsupportedVersion, tenantResource("pay"), "prefix=pay.")
-}

@@ -17,8 +17,6 @@ func (x *decisionBuilder) checkTiering(topic string, before, after TopicPolicy) 
 	case after.Compact && !(before.Tiered && before.Compact):
 		return apiErrorf(kafka.ErrInvalidConfig, "Topic %s uses tiered storage and cannot be compacted.", topic)
 	case before.Tiered:
-	case x.img.Level() < metaimage.LevelStore:
-		return apiErrorf(kafka.ErrInvalidConfig, "Not all nodes of the cluster support tiered storage. Upgrade the nodes that run an older version.")
 	case x.img.Entry(metaimage.EntryStoreID) == nil:
 		return apiErrorf(kafka.ErrInvalidConfig, "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage. "+
 			"Set moldau.store.url on all brokers.")

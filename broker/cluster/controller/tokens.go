@@ -10,7 +10,6 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/policy/quota"
 	"github.com/moldau/moldau/broker/policy/sasl"
@@ -71,8 +70,6 @@ func (m *Machine) dispatchToken(t Times, by *quota.Payer, req kmsg.Request) ([]m
 		return nil, errorTokenReply(req, int16(kafka.ErrDelegationTokenRequestNotAllowed))
 	case m.cfg.Tokens.Secret == "":
 		return nil, errorTokenReply(req, int16(kafka.ErrDelegationTokenAuthDisabled))
-	case m.img.Level() < metaimage.LevelDelegationTokens:
-		return nil, errorTokenReply(req, int16(kafka.ErrUnsupportedVersion))
 	}
 	m.indexTokens()
 	switch caller := acl.User(by.User); req := req.(type) {

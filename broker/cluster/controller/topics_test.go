@@ -31,7 +31,8 @@ func TestTopicDeletionDisabled(t *testing.T) {
 	cfg, name := testConfig(), "orders"
 	cfg.DeleteTopics = false
 	for version, want := range map[int16]kafka.ErrorCode{2: kafka.ErrInvalidRequest, 3: kafka.ErrTopicDeletionDisabled} {
-		m := activeWith(t, cfg, &metarecord.Topic{Name: name, TopicID: kafka.UUID{1}})
+		m := activeWith(t, cfg, atLevel(metaimage.LevelNewest, 0),
+			&metarecord.Topic{Name: name, TopicID: kafka.UUID{1}})
 		d := m.Handle(Times{}, &kmsg.DeleteTopicsRequest{Version: version, TopicNames: []string{name}})
 		topics := d.Reply.(*kmsg.DeleteTopicsResponse).Topics
 		if len(topics) != 1 || kafka.ErrorCode(topics[0].ErrorCode) != want || len(d.Records) != 0 {
@@ -66,7 +67,8 @@ func TestRetentionPolicy(t *testing.T) {
 		{"cleanup.policy", "compact", kafka.ErrNone},
 		{configUnclean, "true", kafka.ErrNone}, // the retention already exceeds the limit
 	} {
-		m := activeWith(t, cfg, &metarecord.Topic{Name: "orders", TopicID: kafka.UUID{1}},
+		m := activeWith(t, cfg, atLevel(metaimage.LevelNewest, 0),
+			&metarecord.Topic{Name: "orders", TopicID: kafka.UUID{1}},
 			config(metaimage.ResourceTenant, "", tenant.TopicRetentionMax, "100"))
 		d := m.Handle(Times{}, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "orders",

@@ -76,7 +76,7 @@ func (k *Keeper) Settle(ctx context.Context) error {
 		}
 		return nil
 	}
-	if !k.cfg.Broker || img.Level() < metaimage.LevelEncryption {
+	if !k.cfg.Broker || img.Outdated() {
 		return nil
 	}
 	err := k.retry(ctx, func() error { return k.settle(ctx) })
@@ -143,7 +143,7 @@ func (k *Keeper) Run(ctx context.Context) {
 // round does all work that the newest image requires of this node.
 func (k *Keeper) round(ctx context.Context) error {
 	img := k.cfg.Holder.Load()
-	if img.Level() < metaimage.LevelEncryption {
+	if img.Outdated() {
 		return nil
 	}
 	stored, storeErr := k.publish(ctx, img)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/bound"
@@ -148,9 +147,6 @@ func (l *loop) fetchResponse(req *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPa
 		rp.RecordBatches = l.feed.read(p.FetchOffset, fetchLimit(req, p))
 	case pos == positionDiverges:
 		rp.DivergingEpoch.Epoch, rp.DivergingEpoch.EndOffset = divergingEpoch, end
-	case pos == positionTooOld && l.mayIgnoreRecovery(req, p):
-		rp.DivergingEpoch.Epoch = max(p.LastFetchedEpoch, 0)
-		rp.DivergingEpoch.EndOffset = 0
 	case pos == positionTooOld:
 		if id, ok := l.cfg.Store.Snapshots.Latest(); ok {
 			rp.SnapshotID.EndOffset, rp.SnapshotID.Epoch = id.EndOffset, id.Epoch
@@ -164,15 +160,6 @@ func (l *loop) fetchResponse(req *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPa
 		resp.Brokers = l.leaderEndpoint(leader)
 	}
 	return resp
-}
-
-// mayIgnoreRecovery reports whether a fetch may be from a broker of version 0.3.0 that has kept running
-// during a recovery of the quorum. It would apply the recovered snapshot, and delete the topics whose creation
-// was lost. It exits if its metadata diverges. A node that is still starting has nothing to delete.
-func (l *loop) mayIgnoreRecovery(req *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) bool {
-	img := l.cfg.Holder.Load()
-	running := p.FetchOffset > 0 && !metarecord.All(req)
-	return running && img.Level() < metaimage.LevelRecoveries && p.LastFetchedEpoch < img.Recovery().Term
 }
 
 func fetchLimit(req *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) int {

@@ -14,7 +14,6 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/internal/base/invariant"
-	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
@@ -236,10 +235,10 @@ func (l *loop) propose(records []record, before *metaimage.Image, wall int64) bo
 	return true
 }
 
-// raiseLevel raises the cluster level once all nodes support a newer one that needs no finalization.
+// raiseLevel raises the cluster level of an outdated cluster once all nodes are upgraded.
 func (l *loop) raiseLevel(wall int64) {
 	before := l.machine.Image()
-	if l.leadership == nil || before.Level() >= clusterlevel.AutomaticMax {
+	if l.leadership == nil || !before.Outdated() {
 		return
 	}
 	if voters, err := l.voterIDs(); err == nil {

@@ -101,7 +101,7 @@ func (m *Machine) Census() (out []coord.Count) {
 
 // Handle implements coord.Machine. Passing a request of an unrelated API is a caller error, and the
 // response is UNSUPPORTED_VERSION.
-func (m *Machine) Handle(t coord.Times, topics coord.Topics, req coord.Request) coord.Outcome {
+func (m *Machine) Handle(t coord.Times, topics coord.Cluster, req coord.Request) coord.Outcome {
 	m.step.Begin(t, topics)
 	if invariant.Enabled {
 		m.auditStep(&req)
@@ -142,7 +142,7 @@ func (m *Machine) Writes(req kmsg.Request) bool {
 }
 
 // Answered implements coord.Sender.
-func (m *Machine) Answered(t coord.Times, topics coord.Topics, id uint64, resp kmsg.Response) coord.Outcome {
+func (m *Machine) Answered(t coord.Times, topics coord.Cluster, id uint64, resp kmsg.Response) coord.Outcome {
 	m.step.Begin(t, topics)
 	if invariant.Enabled {
 		m.auditStep(nil)
@@ -177,7 +177,7 @@ func (m *Machine) Deleted(deleted []metaimage.TopicRef) {
 }
 
 // Loaded starts a new session for every member.
-func (m *Machine) Loaded(t coord.Times, topics coord.Topics) {
+func (m *Machine) Loaded(t coord.Times, topics coord.Cluster) {
 	m.step.Begin(t, topics)
 	if invariant.Enabled {
 		m.step.Audit = m.auditLoaded
@@ -190,7 +190,7 @@ func (m *Machine) Loaded(t coord.Times, topics coord.Topics) {
 }
 
 // Tick fires the timers that are due and continues the jobs that did not fit into earlier outcomes.
-func (m *Machine) Tick(t coord.Times, topics coord.Topics) coord.Outcome {
+func (m *Machine) Tick(t coord.Times, topics coord.Cluster) coord.Outcome {
 	m.step.Begin(t, topics)
 	if invariant.Enabled {
 		m.auditTick()

@@ -3,6 +3,8 @@ package group
 import (
 	"encoding/binary"
 	"fmt"
+	"iter"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coordinator/group/internal/classic"
 	"github.com/moldau/moldau/broker/coordinator/group/internal/codec"
 	"github.com/moldau/moldau/broker/event"
@@ -57,6 +60,16 @@ func (tt topicTable) Name(id kafka.UUID) (string, bool) {
 }
 
 func (tt topicTable) ID(name string) (kafka.UUID, bool) { t, ok := tt[name]; return t.id, ok }
+
+func (tt topicTable) TopicNames() iter.Seq[string] {
+	return slices.Values(slices.Sorted(maps.Keys(tt)))
+}
+func (topicTable) Racks(string, int32) []string { return nil }
+func (topicTable) Feature(string) int16         { return 0 }
+
+func (topicTable) GroupSettings(string) *config.Group {
+	return new(config.ResolveGroup(config.Layers{}))
+}
 
 func (tt topicTable) Keeps(string, string) int32 { return 0 }
 

@@ -32,7 +32,7 @@ type Machine struct {
 	sendID   uint64
 
 	now    coord.Times
-	topics coord.Topics
+	topics coord.Cluster
 	out    coord.Outcome
 
 	auditor auditor // used only by the simulator
@@ -67,7 +67,7 @@ func (m *Machine) Census() []coord.Count {
 	return out
 }
 
-func (m *Machine) begin(t coord.Times, topics coord.Topics) {
+func (m *Machine) begin(t coord.Times, topics coord.Cluster) {
 	m.now, m.topics, m.out = t, topics, coord.Outcome{}
 }
 
@@ -81,7 +81,7 @@ func (m *Machine) end() coord.Outcome {
 }
 
 // Handle implements coord.Machine.
-func (m *Machine) Handle(t coord.Times, topics coord.Topics, req coord.Request) coord.Outcome {
+func (m *Machine) Handle(t coord.Times, topics coord.Cluster, req coord.Request) coord.Outcome {
 	m.begin(t, topics)
 	m.dispatch(&req)
 	return m.end()
@@ -125,7 +125,7 @@ func (m *Machine) Deleted([]metaimage.TopicRef) {}
 
 // Loaded implements coord.Machine. It resumes completing transactions and restarts timeouts from
 // the start times in the log.
-func (m *Machine) Loaded(t coord.Times, topics coord.Topics) {
+func (m *Machine) Loaded(t coord.Times, topics coord.Cluster) {
 	m.begin(t, topics)
 	for _, x := range m.txns { //det:ok each transaction is independent
 		m.arm(x, t)
@@ -158,7 +158,7 @@ func (m *Machine) arm(x *transaction, t coord.Times) {
 }
 
 // Tick implements coord.Machine.
-func (m *Machine) Tick(t coord.Times, topics coord.Topics) coord.Outcome {
+func (m *Machine) Tick(t coord.Times, topics coord.Cluster) coord.Outcome {
 	m.begin(t, topics)
 	if invariant.Enabled {
 		defer m.auditTick()()

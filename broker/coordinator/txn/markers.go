@@ -100,7 +100,7 @@ func (m *Machine) markers(x *transaction, list []partition) *kmsg.WriteTxnMarker
 }
 
 // Answered implements coord.Sender.
-func (m *Machine) Answered(t coord.Times, topics coord.Topics, id uint64, resp kmsg.Response) coord.Outcome {
+func (m *Machine) Answered(t coord.Times, topics coord.Cluster, id uint64, resp kmsg.Response) coord.Outcome {
 	if invariant.Enabled {
 		defer m.auditAnswered(id, resp)()
 	}

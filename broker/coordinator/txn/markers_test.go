@@ -9,7 +9,7 @@ import (
 )
 
 // handle handles a request and leaves its markers without a response.
-func (a *driver) handle(topics coord.Topics, req kmsg.Request) coord.Outcome {
+func (a *driver) handle(topics coord.Cluster, req kmsg.Request) coord.Outcome {
 	out := a.m.Handle(a.world.t, topics, coord.Request{Token: 1, Body: req, ProducerID: none})
 	a.log = append(a.log, out.Records...)
 	return out
@@ -33,7 +33,7 @@ func (a *driver) wantState(when string, want State) {
 
 // changedTopics is a cluster whose topics have the given number of partitions and one leader.
 type changedTopics struct {
-	coord.Topics
+	coord.Cluster
 	partitions int
 	leader     int32
 }

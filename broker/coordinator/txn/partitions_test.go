@@ -86,7 +86,7 @@ func TestAddUnknownPartition(t *testing.T) {
 func TestAddOffsets(t *testing.T) {
 	a := newDriver(t, 10)
 	req := offsetsRequest(3, a.begin())
-	if got := codeOf(a.handle(changedTopics{Topics: a.world}, req).Immediate[0].Response); got != kafka.ErrCoordinatorNotAvailable {
+	if got := codeOf(a.handle(changedTopics{Cluster: a.world}, req).Immediate[0].Response); got != kafka.ErrCoordinatorNotAvailable {
 		t.Errorf("without the topic: %s", got.Name())
 	}
 	code := codeOf(a.request(req))

@@ -19,6 +19,8 @@ import (
 // transactional ID. Messages are delayed, lost or duplicated. The coordinator can lose leadership,
 // and with it any uncommitted records.
 type world struct {
+	coord.Cluster // the methods that transactions do not use
+
 	rnd      *rand.Rand
 	t        coord.Times
 	rt       *coord.Runtime
@@ -90,7 +92,7 @@ func (w *world) logf(format string, args ...any) {
 	w.trace = append(w.trace, fmt.Sprintf(format, args...))
 }
 
-// Name, ID, Partitions and Leader implement coord.Topics.
+// Name, ID, Partitions and Leader implement coord.Cluster.
 func (*world) Name(kafka.UUID) (string, bool)   { return "t", true }
 func (*world) ID(string) (kafka.UUID, bool)     { return kafka.UUID{1}, true }
 func (*world) Partitions(string) int            { return testPartitions }

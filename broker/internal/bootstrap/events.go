@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -68,6 +69,34 @@ func (e WaitingForControllers) Level() slog.Level {
 
 // Attrs implements event.Event.
 func (e WaitingForControllers) Attrs() []slog.Attr { return []slog.Attr{slog.String("for", e.Reason)} }
+
+// WaitingForLevel reports that the node does not serve, because its cluster is below metaimage.LevelOldest.
+type WaitingForLevel struct {
+	Current metaimage.Level
+	// Nodes names the brokers and controllers that last ran a version before 0.5.0.
+	Nodes string
+}
+
+// Kind implements event.Event.
+func (WaitingForLevel) Kind() string { return "waiting-for-cluster-level" }
+
+// Level returns slog.LevelWarn.
+func (WaitingForLevel) Level() slog.Level { return slog.LevelWarn }
+
+// Attrs implements event.Event.
+func (e WaitingForLevel) Attrs() []slog.Attr {
+	remedy := "stop those nodes and start them with this version; if one cannot start now, list its ID in " +
+		"moldau.upgrade.absent.nodes on all controllers; for a rolling upgrade, first upgrade all nodes to 0.5.0 " +
+		"and run: moldau cluster finalize --level 4"
+	if e.Nodes == "" {
+		remedy = "if other nodes run version 0.5.0, run: moldau cluster finalize --level 4; otherwise start " +
+			"every voter, or list it in moldau.upgrade.absent.nodes on all controllers"
+	}
+	return []slog.Attr{
+		slog.Int("cluster_level", int(e.Current)), slog.Int("required", int(metaimage.LevelOldest)),
+		slog.String("older_nodes", e.Nodes), slog.String("remedy", remedy),
+	}
+}
 
 // FirstUserNotMade reports that the configured first user was not created because the cluster
 // already has users.

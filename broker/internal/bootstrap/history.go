@@ -24,7 +24,7 @@ const (
 
 // drawHistory returns the random part of the history ID for a recovery from an image.
 func (f *Finder) drawHistory(img *metaimage.Image) uint64 {
-	if img.Level() < metaimage.LevelHistoryID {
+	if img.Outdated() {
 		return 0
 	}
 	var random [8]byte

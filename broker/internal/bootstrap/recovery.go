@@ -62,9 +62,6 @@ type RecoveryPlan struct {
 	Tiered []string `json:"tiered,omitempty"`
 	// KeyRing is the version of a newer key ring that is taken from the object store, or 0.
 	KeyRing int64 `json:"keyRing,omitempty"`
-	// EndsRollback reports that the upgrade is not finalized. Controllers of version 0.3.0 cannot vote in
-	// a recovered quorum.
-	EndsRollback bool `json:"endsRollback,omitempty"`
 	// Unidentified reports that the level permits no history ID, so nodes cannot tell two recoveries apart.
 	Unidentified bool `json:"unidentified,omitempty"`
 	// Unknown lists this node's partition directories that the metadata does not assign to it.
@@ -106,8 +103,7 @@ func (f *Finder) RecoverQuorum(
 	if err != nil {
 		return nil, err
 	}
-	plan.EndsRollback = img.Level() == metaimage.LevelStore
-	plan.Unidentified = img.Level() < metaimage.LevelHistoryID
+	plan.Unidentified = img.Outdated()
 	plan.Needed, plan.Offset, plan.Tiered = true, img.Offset(), controller.TieredTopics(img)
 	plan.Index, plan.Term, err = store.ReadLastEntry()
 	if err != nil {
@@ -158,8 +154,8 @@ func (f *Finder) protectRecords(ctx context.Context, img *metaimage.Image, objec
 }
 
 func checkRecovery(img *metaimage.Image, term uint64, lost []int32) error {
-	if img.Level() < metaimage.LevelStore {
-		return fmt.Errorf("this node's metadata has cluster level %d, but a recovery requires level %d: use another voter, or restore a backup", img.Level(), metaimage.LevelStore)
+	if img.Level() < metaimage.LevelEntries {
+		return fmt.Errorf("this node's metadata has cluster level %d, but a recovery requires level %d: use another voter, or restore a backup", img.Level(), metaimage.LevelEntries)
 	}
 	for _, id := range lost {
 		if img.Broker(id) == nil {

@@ -90,7 +90,7 @@ type Topic struct {
 	Name string
 	ID   kafka.UUID
 	// KafkaHash is set if __consumer_offsets assigns groups to partitions as Kafka does. A topic
-	// created below LevelGroupHash keeps its original assignment.
+	// that version 0.1.0 created keeps its original assignment.
 	KafkaHash  bool
 	partitions pmap.View[int32, *Partition]
 }

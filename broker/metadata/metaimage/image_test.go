@@ -145,7 +145,7 @@ func sample(t testing.TB) *Image {
 	b.EndPoints = []metarecord.BrokerEndpoint{{Name: "PLAINTEXT", Host: "h", Port: 65535}}
 	b.ReplicaEnds = []metarecord.PartitionEnd{{TopicID: topic, PartitionID: 3, LastEpoch: 1, End: 5}}
 	m, _, err := New("c").Apply([]metarecord.Record{
-		&metarecord.FeatureLevel{Name: FeatureMetadataVersion, FeatureLevel: 33, Level: int16(version03)},
+		&metarecord.FeatureLevel{Name: FeatureMetadataVersion, FeatureLevel: 33, Level: int16(LevelEntries)},
 		&metarecord.FeatureLevel{Name: FeatureELR, FeatureLevel: 1},
 		&metarecord.RegisterController{ControllerID: 1, EndPoints: []metarecord.ControllerEndpoint{{Name: "C", Host: "h", Port: 9093}}},
 		b,

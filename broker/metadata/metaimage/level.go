@@ -11,87 +11,24 @@ import (
 // 0031). Kafka's metadata.version defines only which records all nodes can read, not how they act
 // on them.
 //
-// Each release has one level. The cluster reaches levels 1 and 2 once all brokers and voters support
-// them, and higher levels when an operator finalizes the upgrade (ADR 0074). The level never
-// decreases. Code checks it before it does anything that an older release would not understand:
+// Each release has one level, and the level never decreases. The cluster reaches LevelOldest once all
+// brokers and voters support it, and higher levels when an operator finalizes the upgrade (ADR 0074).
+// Code checks the level before it does anything that the previous release would not understand:
 //
-//	if img.Level() >= metaimage.LevelCompaction { ... }
+//	if img.Level() >= clusterlevel.Version06 { ... }
 type Level int16
 
-// LevelNone is the level of a cluster that may contain nodes of version 0.1.0, which has no
-// levels.
-const LevelNone Level = 0
-
-// The levels of the releases. A new feature uses the level of the release that will first contain it.
 const (
-	version02 Level = 1
-	version03 Level = 2
-	version04 Level = clusterlevel.Version04
-	version05 Level = clusterlevel.Version05
+	// LevelNone is the level of a cluster of version 0.1.0, which has no levels.
+	LevelNone Level = 0
+	// LevelEntries is the first level whose metadata has entries, roots and Kafka's protocol features.
+	LevelEntries Level = 2
+	// LevelOldest is the lowest level at which a node serves clients. Only the start of a node and the
+	// offline commands meet lower levels, so other code does not check for them.
+	LevelOldest Level = clusterlevel.AutomaticMax
+	// LevelNewest is the highest level that this binary supports.
+	LevelNewest Level = clusterlevel.Newest
 )
-
-// The features that a level enables, each with its own name.
-const (
-	// LevelGroupHash allows assigning groups to __consumer_offsets partitions as Kafka does.
-	LevelGroupHash = version02
-	// LevelCompaction allows batches whose last records have been removed. A follower's log may end
-	// in the middle of such a batch.
-	LevelCompaction = version02
-	// LevelSecurity allows ACLs, credentials and quotas, which every node must enforce.
-	LevelSecurity = version02
-	// LevelTransactions allows transaction markers in logs and the topic __transaction_state.
-	LevelTransactions = version02
-
-	// LevelGroupProtocols allows consumer, share and streams groups, their records in the internal
-	// topics, and group and client metrics configurations.
-	LevelGroupProtocols = version03
-	// LevelDelegationTokens allows delegation tokens, which every broker must accept.
-	LevelDelegationTokens = version03
-	// LevelTenants allows tenants and topic policies, which every node must enforce.
-	LevelTenants = version03
-	// LevelEncryption allows a key ring and sealed batches, which every broker must decrypt.
-	LevelEncryption = version03
-	// LevelStore allows entries and roots, and therefore logs whose oldest records are only in the
-	// object store.
-	LevelStore = version03
-	// LevelMirrors allows mirror topics, which every leader must keep read-only, and the marker that
-	// resets producer state.
-	LevelMirrors = version03
-
-	// LevelBackupPolicy is supported by the brokers that declare their backup policy in the metadata.
-	// Older brokers ignore those entries, so the cluster need not have this level.
-	LevelBackupPolicy = version04
-	// LevelCleanedOffsets is supported by the brokers that report how far they have compacted their
-	// logs. Older brokers are not asked, so the cluster need not have this level.
-	LevelCleanedOffsets = version04
-	// LevelUserGroups allows ACLs for user groups. An older controller would ignore the groups of a
-	// forwarded request.
-	LevelUserGroups = version04
-	// LevelReplicaTargets allows the topic property with which the controller raises a replication factor.
-	LevelReplicaTargets = version04
-	// LevelStateTopics allows the entries that name the state topics of services. They would prevent an
-	// export by an older release.
-	LevelStateTopics = version04
-	// LevelSchemaValidation allows the topic properties of schema validation, which every leader must enforce.
-	LevelSchemaValidation = version04
-	// LevelRecoveries is supported by the brokers that exit when they learn of a recovery of the quorum.
-	LevelRecoveries = version04
-	// LevelTopicRestores is supported by the brokers that hide an unfinished restore from consumers.
-	LevelTopicRestores = version04
-
-	// LevelSchemaContext allows the topic property for the context of schema validation, which an older
-	// controller does not know.
-	LevelSchemaContext = version05
-	// LevelHistoryID allows the random part of a history ID, which every node must compare.
-	LevelHistoryID = version05
-	// LevelDemotion allows the demotion of a slow broker, which an older leader would add to the ISR again.
-	LevelDemotion = version05
-	// LevelZones allows the topic properties that reduce the traffic between racks, which an older node ignores.
-	LevelZones = version05
-)
-
-// LevelNewest is the highest level that this binary supports.
-const LevelNewest = version05
 
 // FeatureLevels is the feature name under which brokers and controllers register their supported
 // levels. A registration without it comes from a release that has no levels.
@@ -119,14 +56,34 @@ func (l Level) Record(metadataVersion int16) *metarecord.FeatureLevel {
 // Level returns the cluster level.
 func (m *Image) Level() Level { return m.level }
 
-// Level returns the highest cluster level that the broker supports.
-func (b *Broker) Level() Level {
-	for _, f := range b.Features {
-		if f.Name == FeatureLevels {
+// Outdated reports whether the cluster has not reached LevelOldest. Its nodes may then run older
+// releases, so this binary stores nothing except what keeps those nodes running and raises the level.
+func (m *Image) Outdated() bool { return m.level < LevelOldest }
+
+// LevelOf returns the highest cluster level in the features of a registration.
+func LevelOf[F metarecord.BrokerFeature | metarecord.ControllerFeature](features []F) Level {
+	for _, listed := range features {
+		if f := metarecord.BrokerFeature(listed); f.Name == FeatureLevels {
 			return Level(f.MaxSupportedVersion)
 		}
 	}
 	return LevelNone
+}
+
+// NodesBelow names the brokers and controllers that do not support a level. A stopped node counts
+// with its last registration.
+func (m *Image) NodesBelow(level Level) (names []string) {
+	for id, b := range m.Brokers() {
+		if LevelOf(b.Features) < level {
+			names = append(names, fmt.Sprint("broker ", id))
+		}
+	}
+	for id, c := range m.Controllers() {
+		if LevelOf(c.Features) < level {
+			names = append(names, fmt.Sprint("controller ", id))
+		}
+	}
+	return names
 }
 
 // applyLevel applies the cluster level in a metadata.version record.

@@ -16,7 +16,7 @@ const entryRecovery = extension.EntryRecoveryPrefix
 type Recovery struct {
 	Offset int64
 	Term   int32
-	// Random is the random part of the history ID. It is 0 if the recovery was below LevelHistoryID.
+	// Random is the random part of the history ID. It is 0 if the recovery was below LevelOldest.
 	Random uint64
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // Moldau stores two kinds of metadata that Kafka does not have. Both are tagged fields of NoOp, in
-// the log and in snapshots, and both require metaimage.LevelStore.
+// the log and in snapshots, and both require metaimage.LevelEntries.
 //
 // An Entry is a named value that the controller does not interpret. Its Version starts at 1 and
 // increases by one with each change.

@@ -124,21 +124,6 @@ type Batch struct {
 	Marker  *Marker
 }
 
-// Topics is the part of the metadata image that a coordinator uses.
-type Topics interface {
-	// Name returns the name of the topic with the given ID.
-	Name(id kafka.UUID) (string, bool)
-	// ID returns the ID of the named topic.
-	ID(name string) (kafka.UUID, bool)
-	// Partitions returns the topic's partition count, or 0 if the topic does not exist.
-	Partitions(name string) int
-	// Keeps returns the partition of the named internal topic that stores the state for key, or -1
-	// if the topic does not exist.
-	Keeps(name, key string) int32
-	// Leader returns the ID of the partition's leader, or -1 if there is no leader.
-	Leader(name string, partition int32) int32
-}
-
 // Machine is the coordinator state machine of one partition. It has no goroutines and reads no
 // clocks. It is not safe for concurrent use.
 //
@@ -152,7 +137,7 @@ type Machine interface {
 	SetMaxMessageBytes(n int)
 	// Handle processes one request. It may respond in the returned Outcome, or it may store the
 	// token and respond in a later Outcome. It may also complete other pending requests.
-	Handle(t Times, topics Topics, req Request) Outcome
+	Handle(t Times, topics Cluster, req Request) Outcome
 	// Writes reports whether handling req may produce records. While the log rejects appends, only
 	// requests for which Writes returns false are handled.
 	Writes(req kmsg.Request) bool
@@ -164,11 +149,11 @@ type Machine interface {
 	// and the Machine is unchanged.
 	Replay(rec Record, offset int64) error
 	// Loaded is called when the log has been read to its end. It starts the timers.
-	Loaded(t Times, topics Topics)
+	Loaded(t Times, topics Cluster)
 	// Tick fires the timers that are due. It is called only while the log accepts appends. A
 	// Machine limits the work of one Tick. If more work is due, Deadline returns a time at or
 	// before t.
-	Tick(t Times, topics Topics) Outcome
+	Tick(t Times, topics Cluster) Outcome
 	// Deadline returns the time at which Tick must be called next.
 	Deadline() (at clock.Mono, ok bool)
 	// Refuse returns the error response for a request that the Machine does not handle. It sets
@@ -193,7 +178,7 @@ type Sender interface {
 	// Answered handles the response to a Send. resp is nil if no response arrived, in which case
 	// the request may or may not have been executed. It is called once per Send, unless the
 	// Machine has been dropped.
-	Answered(t Times, topics Topics, id uint64, resp kmsg.Response) Outcome
+	Answered(t Times, topics Cluster, id uint64, resp kmsg.Response) Outcome
 }
 
 // Watcher is an optional interface for a Machine that needs to know about new topics, added

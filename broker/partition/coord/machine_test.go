@@ -39,7 +39,7 @@ func (m traced) ReplayMarker(marker Marker, offset int64) {
 	m.f.note("%d: commit=%t of %v, coordinator epoch %d", offset, marker.Commit, marker.Producer, marker.CoordinatorEpoch)
 }
 
-func (m traced) Answered(_ Times, _ Topics, id uint64, _ kmsg.Response) Outcome {
+func (m traced) Answered(_ Times, _ Cluster, id uint64, _ kmsg.Response) Outcome {
 	m.f.note("response %d", id)
 	return m.take()
 }

@@ -198,7 +198,7 @@ func (r *Runtime) Replay(rec Record, offset int64) error {
 
 // Loaded completes the load and starts handling requests. end is the log end offset, up to which
 // records were replayed.
-func (r *Runtime) Loaded(t Times, topics Topics, end, highWatermark int64) {
+func (r *Runtime) Loaded(t Times, topics Cluster, end, highWatermark int64) {
 	invariant.Check(r.state == Loading, "loaded in state %s", r.state)
 	invariant.Check(end >= r.end, "load ended at offset %d, but records up to %d were replayed", end, r.end)
 	r.end, r.highWatermark = end, highWatermark
@@ -217,7 +217,7 @@ func (r *Runtime) machineTimes(t Times) Times {
 }
 
 // Handle processes one request.
-func (r *Runtime) Handle(t Times, topics Topics, req Request) (replies []Reply) {
+func (r *Runtime) Handle(t Times, topics Cluster, req Request) (replies []Reply) {
 	if invariant.Enabled {
 		defer r.auditHandled(r.state, req, &replies)
 	}
@@ -272,7 +272,7 @@ func (r *Runtime) anyMachine() Machine {
 }
 
 // Answered passes the response to a Send to the state machine. resp is nil if no response arrived.
-func (r *Runtime) Answered(t Times, topics Topics, id uint64, resp kmsg.Response) []Reply {
+func (r *Runtime) Answered(t Times, topics Cluster, id uint64, resp kmsg.Response) []Reply {
 	r.ready = r.ready[:0]
 	if r.state == Active {
 		r.apply(t, r.machine.(Sender).Answered(r.machineTimes(t), topics, id, resp))
@@ -296,7 +296,7 @@ func (r *Runtime) Changed(topics []string) {
 
 // Tick fires the timers that are due. Call it at Deadline, and also periodically before then,
 // because the Runtime notices that the log has closed or reopened only when it is called.
-func (r *Runtime) Tick(t Times, topics Topics) []Reply {
+func (r *Runtime) Tick(t Times, topics Cluster) []Reply {
 	if invariant.Enabled {
 		defer r.auditTick(t)
 	}

@@ -32,13 +32,13 @@ func (s *scripted) take() Outcome {
 	return out
 }
 
-func (s *scripted) Handle(Times, Topics, Request) Outcome { return s.take() }
-func (s *scripted) Deleted([]metaimage.TopicRef)          {}
-func (s *scripted) Writes(kmsg.Request) bool              { return !s.reads }
-func (s *scripted) Tick(Times, Topics) Outcome            { return s.take() }
-func (s *scripted) SetMaxMessageBytes(int)                {}
-func (s *scripted) Loaded(Times, Topics)                  { s.loaded = true }
-func (s *scripted) Deadline() (clock.Mono, bool)          { return s.deadline, s.deadline != 0 }
+func (s *scripted) Handle(Times, Cluster, Request) Outcome { return s.take() }
+func (s *scripted) Deleted([]metaimage.TopicRef)           {}
+func (s *scripted) Writes(kmsg.Request) bool               { return !s.reads }
+func (s *scripted) Tick(Times, Cluster) Outcome            { return s.take() }
+func (s *scripted) SetMaxMessageBytes(int)                 {}
+func (s *scripted) Loaded(Times, Cluster)                  { s.loaded = true }
+func (s *scripted) Deadline() (clock.Mono, bool)           { return s.deadline, s.deadline != 0 }
 
 func (s *scripted) Replay(rec Record, offset int64) error {
 	if string(rec.Key) == "bad" {

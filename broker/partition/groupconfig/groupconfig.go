@@ -52,16 +52,6 @@ func (c *Cache) resolve(img *metaimage.Image, overrides config.Source) *config.G
 	return &g
 }
 
-// ConsumerEnabled reports whether the broker serves consumer groups (KIP-848).
-func (c *Cache) ConsumerEnabled(img *metaimage.Image) bool {
-	return img.Feature(metaimage.FeatureGroupVersion) >= 1 && c.Of(img, "").Consumer.Enabled
-}
-
-// StreamsEnabled reports whether the broker serves streams groups (KIP-1071).
-func (c *Cache) StreamsEnabled(img *metaimage.Image) bool {
-	return img.Feature(metaimage.FeatureStreamsVersion) >= 1 && c.Of(img, "").Streams.Enabled
-}
-
 // ShareEnabled reports whether the cluster serves share groups (KIP-932).
 func ShareEnabled(img *metaimage.Image) bool { return img.Feature(metaimage.FeatureShareVersion) >= 1 }
 

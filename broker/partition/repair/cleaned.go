@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/base/waits"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
@@ -34,8 +33,7 @@ func (s *Service) cleanedOffsets(logs []repairapi.Log) []int64 {
 }
 
 // CleanedByPeers returns for each partition the lowest cleaned offset of its other replicas. It sends
-// one request to each broker. A broker that does not respond has cleaned nothing, and one of an
-// older release does not count.
+// one request to each broker. A broker that does not respond has cleaned nothing.
 func (s *Service) CleanedByPeers(ids []kafka.TopicPartition) []int64 {
 	lowest := make([]int64, len(ids))
 	if s == nil {
@@ -50,7 +48,7 @@ func (s *Service) CleanedByPeers(ids []kafka.TopicPartition) []int64 {
 		}
 		lowest[i] = math.MaxInt64
 		for _, peer := range p.Replicas {
-			if b := image.Broker(peer); peer != s.cfg.NodeID && (b == nil || b.Level() >= metaimage.LevelCleanedOffsets) {
+			if peer != s.cfg.NodeID {
 				hosted[peer] = append(hosted[peer], i)
 			}
 		}

@@ -176,7 +176,7 @@ func (hc *hostedCoordinator) times(s *Shard) coord.Times {
 	return coord.Times{Wall: s.now.Wall, Mono: s.now.Mono, Astray: s.now.Astray, LeaderEpoch: hc.epoch}
 }
 
-func (hc *hostedCoordinator) image() coord.Topics { return imageTopics{hc.topics(), hc.groups} }
+func (hc *hostedCoordinator) image() coord.Cluster { return imageTopics{hc.topics(), hc.groups} }
 
 // reply sends replies. It also schedules a tick, because the step that produced them may have set a
 // new deadline.
@@ -484,7 +484,5 @@ func (t imageTopics) Racks(name string, partition int32) (racks []string) {
 }
 
 func (t imageTopics) GroupSettings(group string) *config.Group { return t.groups.Of(t.img, group) }
-
-func (t imageTopics) Level() metaimage.Level { return t.img.Level() }
 
 func (t imageTopics) Feature(name string) int16 { return t.img.Feature(name) }

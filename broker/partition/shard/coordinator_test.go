@@ -28,11 +28,11 @@ type idleMachine struct{ coord.Machine }
 
 func (idleMachine) SetMaxMessageBytes(int)             {}
 func (idleMachine) Replay(coord.Record, int64) error   { return nil }
-func (idleMachine) Loaded(coord.Times, coord.Topics)   {}
+func (idleMachine) Loaded(coord.Times, coord.Cluster)  {}
 func (idleMachine) Deadline() (at clock.Mono, ok bool) { return 0, false }
 func (idleMachine) Census() []coord.Count              { return nil }
 
-func (idleMachine) Tick(coord.Times, coord.Topics) coord.Outcome { return coord.Outcome{} }
+func (idleMachine) Tick(coord.Times, coord.Cluster) coord.Outcome { return coord.Outcome{} }
 
 // inspection examines a replica and its coordinator on their shard.
 type inspection struct {
@@ -116,7 +116,7 @@ type partitionCounter struct {
 	found chan int
 }
 
-func (l partitionCounter) Loaded(_ coord.Times, topics coord.Topics) {
+func (l partitionCounter) Loaded(_ coord.Times, topics coord.Cluster) {
 	l.found <- topics.Partitions(l.topic)
 }
 
@@ -160,7 +160,7 @@ type writer struct{ idleMachine }
 
 func (writer) Deadline() (at clock.Mono, ok bool) { return 1 << 62, true }
 
-func (writer) Handle(_ coord.Times, _ coord.Topics, r coord.Request) coord.Outcome {
+func (writer) Handle(_ coord.Times, _ coord.Cluster, r coord.Request) coord.Outcome {
 	return coord.Outcome{Records: []coord.Record{{Key: []byte("k")}}, Replies: []coord.Reply{{Token: r.Token, Response: r.Body.ResponseKind()}}}
 }
 

@@ -88,7 +88,7 @@ type keySet struct {
 	loaded   chan<- []string
 }
 
-func (keySet) Handle(_ coord.Times, _ coord.Topics, r coord.Request) coord.Outcome {
+func (keySet) Handle(_ coord.Times, _ coord.Cluster, r coord.Request) coord.Outcome {
 	req := r.Body.(*kmsg.HeartbeatRequest)
 	record := coord.Record{Key: []byte(req.Group), Value: []byte("v")}
 	if req.Generation < 0 {
@@ -105,7 +105,7 @@ func (m keySet) Replay(r coord.Record, _ int64) error {
 	return nil
 }
 
-func (m keySet) Loaded(coord.Times, coord.Topics) { m.loaded <- slices.Sorted(maps.Keys(m.keys)) }
+func (m keySet) Loaded(coord.Times, coord.Cluster) { m.loaded <- slices.Sorted(maps.Keys(m.keys)) }
 
 // TestTombstoneExpiresDuringLoad removes a tombstone after a load has replayed the record that it
 // deletes. The record must not be in the loaded state.

@@ -83,7 +83,6 @@ func (c *coordinator) retryPause() time.Duration {
 
 var (
 	errNotCoordinator = errors.New("this broker is no longer the backup coordinator")
-	errOldNodes       = errors.New("not all nodes support backups: upgrade the nodes that run an older version")
 )
 
 // cut takes one cut. It tries to cover all partitions, except those that the base is missing too.

@@ -80,18 +80,6 @@ func (e PolicyDiffers) Attrs() []slog.Attr {
 	return []slog.Attr{slog.Int64("interval_ms", e.Cluster.IntervalMs), slog.Int64("retention_ms", e.Cluster.RetentionMs)}
 }
 
-// PolicyIgnored reports the brokers of version 0.3.0 in a cluster that takes backups.
-type PolicyIgnored struct{ Brokers []int32 }
-
-// Kind implements event.Event.
-func (PolicyIgnored) Kind() string { return "backup-policy-ignored" }
-
-// Level returns slog.LevelWarn.
-func (PolicyIgnored) Level() slog.Level { return slog.LevelWarn }
-
-// Attrs implements event.Event.
-func (e PolicyIgnored) Attrs() []slog.Attr { return []slog.Attr{slog.Any("brokers", e.Brokers)} }
-
 // VerifyFailed reports that a restore point is damaged, or could not be read as a restore would.
 type VerifyFailed struct {
 	Point int64

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"bytes"
-	"slices"
 	"time"
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
@@ -39,7 +38,7 @@ func (s *Service) rules() *rules {
 	if !policy.Enabled {
 		policy.IntervalMs, policy.RetentionMs = s.cfg.Settings.Interval.Milliseconds(), s.cfg.Settings.RetentionMs
 	}
-	// A coordinator of version 0.3.0 declares no policy, but each of its cuts begins with a hold.
+	// Version 0.3.0 stored no policy, but each of its cuts began with a hold.
 	state, _ := catalog.StateOf(img) // an unreadable state is not released
 	r = &rules{img: img, policy: policy, protected: policy.Enabled || img.Entry(catalog.EntryHold) != nil && !state.Released}
 	s.cachedRules.Store(r)
@@ -75,11 +74,8 @@ func (s *Service) followPolicy() {
 	sub := s.cfg.Metadata.Subscribe()
 	defer sub.Close()
 	var last catalog.Policy
-	var ignoring []int32
 	for {
-		r := s.rules()
-		policy := r.policy
-		ignoring = s.reportIgnoring(r, ignoring)
+		policy := s.rules().policy
 		if policy != last && policy.Enabled && policy != s.declared() {
 			s.cfg.Events.Emit(PolicyDiffers{Cluster: policy})
 		}
@@ -95,41 +91,14 @@ func (s *Service) followPolicy() {
 	}
 }
 
-// reportIgnoring returns the brokers that do not follow an enabled policy, and reports them unless they
-// are the ones that it has reported last. Their own properties can make them delete objects that
-// restore points need.
-func (s *Service) reportIgnoring(r *rules, reported []int32) []int32 {
-	if !r.policy.Enabled {
-		return nil
-	}
-	ignoring := brokersWithoutPolicy(r.img)
-	if len(ignoring) > 0 && !slices.Equal(ignoring, reported) {
-		s.cfg.Events.Emit(PolicyIgnored{Brokers: ignoring})
-	}
-	return ignoring
-}
-
-// brokersWithoutPolicy returns the brokers that neither declare a policy nor follow the cluster's.
-func brokersWithoutPolicy(img *metaimage.Image) (ids []int32) {
-	for _, b := range img.Brokers() {
-		if b.Level() < metaimage.LevelBackupPolicy {
-			ids = append(ids, b.BrokerID)
-		}
-	}
-	return ids
-}
-
 // declare commits this broker's policy. A broker without moldau.backup.enable keeps its earlier
 // declaration, so a forgotten property does not end the backups.
 func (s *Service) declare() error {
 	img := s.cfg.Metadata.Load()
 	next := img.NextEntry(catalog.PolicyKey(s.cfg.NodeID), catalog.Encode(s.declared()))
 	current := img.Entry(next.Key)
-	switch {
-	case !s.cfg.Settings.Declared || current != nil && bytes.Equal(current.Value, next.Value):
+	if !s.cfg.Settings.Declared || (current != nil && bytes.Equal(current.Value, next.Value)) {
 		return nil
-	case img.Level() < metaimage.LevelStore:
-		return errOldNodes
 	}
 	_, err := s.commit(next, requestTimeout)
 	return err

@@ -9,13 +9,13 @@ import (
 )
 
 // releaseDue reports whether backups are disabled and all restore points are older than the
-// retention time. An older broker may take backups without declaring that.
+// retention time.
 func (s *Service) releaseDue(r *rules, state catalog.State) bool {
 	now, skewed := s.wall()
 	if r.policy.Enabled || !r.protected || skewed || now-state.Newest.TimeMs < r.policy.RetentionMs {
 		return false
 	}
-	return len(brokersWithoutPolicy(r.img)) == 0 && coordinatorOf(r.img) == s.cfg.NodeID
+	return coordinatorOf(r.img) == s.cfg.NodeID
 }
 
 // releaseTiered lets tiered storage delete the objects that only restore points name. It first marks

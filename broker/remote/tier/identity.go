@@ -197,7 +197,7 @@ var errNoClaim = errors.New("the cluster has not recorded its object store yet")
 // claim marks the store and records its id in the metadata. If another node is faster, claim
 // verifies that both have the same store.
 func (s *Service) claim(c *remote.Client) error {
-	if s.cfg.Image().Level() < metaimage.LevelStore {
+	if s.cfg.Image().Outdated() {
 		return fmt.Errorf("%w, because some nodes run an older version", errNoClaim)
 	}
 	id := []byte(kafka.NewUUID(s.cfg.Entropy).String())

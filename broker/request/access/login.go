@@ -254,7 +254,7 @@ func (l *Logins) complete(c *server.Conn, in *login) (err error) {
 	}
 	c.Principal, c.Unproven, in.exchange, in.byToken = who, false, nil, in.token != ""
 	c.Groups = in.groups
-	if in.byToken && l.AssignsGroups(l.cfg.Image()) { // the owner may have joined a group since the token was issued
+	if in.byToken && l.AssignsGroups() { // the owner may have joined a group since the token was issued
 		c.Groups = acl.UnknownGroups
 	}
 	entry.Principal, entry.Groups = who.String(), c.Groups.String()

@@ -53,7 +53,7 @@ func revokesToken(r kmsg.Request) bool {
 func (l *Logins) ChangeToken(
 	c *server.Conn, may *Permissions, img *metaimage.Image, r kmsg.Request, submit func() kmsg.Response,
 ) kmsg.Response {
-	if code := l.checkTokenChange(c, may, img, r); code != kafka.ErrNone {
+	if code := l.checkTokenChange(c, may, r); code != kafka.ErrNone {
 		return tokenError(r, c.Principal, code)
 	}
 	entry := auditResource{of: acl.DelegationToken}
@@ -75,7 +75,7 @@ func (l *Logins) ChangeToken(
 }
 
 // checkTokenChange returns the error that this node can determine without the controller.
-func (l *Logins) checkTokenChange(c *server.Conn, may *Permissions, img *metaimage.Image, r kmsg.Request) kafka.ErrorCode {
+func (l *Logins) checkTokenChange(c *server.Conn, may *Permissions, r kmsg.Request) kafka.ErrorCode {
 	if !mayManageTokens(c) || may.boundByGroups() && !revokesToken(r) {
 		may.AuditDenied(r.Key())
 		return kafka.ErrDelegationTokenRequestNotAllowed
@@ -86,11 +86,8 @@ func (l *Logins) checkTokenChange(c *server.Conn, may *Permissions, img *metaima
 			return kafka.ErrDelegationTokenAuthorizationFailed
 		}
 	}
-	switch {
-	case l.cfg.TokenSecret == "":
+	if l.cfg.TokenSecret == "" {
 		return kafka.ErrDelegationTokenAuthDisabled
-	case img.Level() < metaimage.LevelDelegationTokens: // an older controller does not know the request
-		return kafka.ErrUnsupportedVersion
 	}
 	return kafka.ErrNone
 }

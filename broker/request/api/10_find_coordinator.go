@@ -72,12 +72,8 @@ func (h *Handler) coordinator(kind int8, key, listener string) kmsg.FindCoordina
 	}
 	k := h.cfg.Coordinators.ByKeyType(kind)
 	switch {
-	case kind == kafka.CoordinatorTxn && h.cfg.Manager.Image().Level() < metaimage.LevelTransactions:
-		return reject(kafka.ErrCoordinatorNotAvailable, "transactions are not available until every node in the cluster runs a release that supports them")
 	case kind == kafka.CoordinatorShare && !validShareKey(key):
 		return reject(kafka.ErrInvalidRequest, "the key of a share coordinator must have the form group:topicId:partition")
-	case kind == kafka.CoordinatorShare && h.cfg.Manager.Image().Level() < metaimage.LevelGroupProtocols:
-		return reject(kafka.ErrUnsupportedVersion, "share groups are not available until every node in the cluster runs a release that supports them")
 	case k != nil:
 	default:
 		return reject(kafka.ErrInvalidRequest, "unknown coordinator type")

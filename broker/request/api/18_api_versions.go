@@ -60,10 +60,6 @@ var supportedFeatures = [...]struct {
 	{metaimage.FeatureTransactionVersion, 0, 2},
 }
 
-// transactionVersion is Kafka's transaction.version. Clients that support it get a new epoch for
-// each transaction and do not add partitions themselves (KIP-890).
-const transactionVersion = 2
-
 // featuresWithZeroFrom is the first version that lists features whose minimum level is 0. Some
 // older clients reject such features (KIP-1022).
 const featuresWithZeroFrom = 4
@@ -85,7 +81,7 @@ func (h *Handler) apiVersions(req *server.Request, r *kmsg.ApiVersionsRequest) k
 	resp.ApiKeys = h.rules.apiKeys()
 	img := h.cfg.Manager.Image()
 	h.rules.addFeatures(r, resp, img)
-	if usergroups.Marked(&r.UnknownTags) && h.cfg.Logins.AssignsGroups(img) {
+	if usergroups.Marked(&r.UnknownTags) && h.cfg.Logins.AssignsGroups() {
 		usergroups.Mark(&resp.UnknownTags)
 	}
 	if backupapi.HasDrill(&r.UnknownTags) && isDrill(img) {
@@ -137,11 +133,6 @@ func (t *ruleTable) addFeatures(r *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersio
 			kmsg.ApiVersionsResponseSupportedFeature{Name: metaimage.FeatureLevels, MaxVersion: int16(metaimage.LevelNewest)})
 	}
 	resp.FinalizedFeaturesEpoch = img.Offset()
-	if img.Level() >= metaimage.LevelTransactions && img.Level() < metaimage.LevelGroupProtocols { // no record holds the feature yet
-		ff := kmsg.NewApiVersionsResponseFinalizedFeature()
-		ff.Name, ff.MinVersionLevel, ff.MaxVersionLevel = metaimage.FeatureTransactionVersion, transactionVersion, transactionVersion
-		resp.FinalizedFeatures = append(resp.FinalizedFeatures, ff)
-	}
 	for name, level := range img.Features() {
 		ff := kmsg.NewApiVersionsResponseFinalizedFeature()
 		ff.Name, ff.MinVersionLevel, ff.MaxVersionLevel = name, level, level

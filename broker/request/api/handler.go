@@ -323,7 +323,7 @@ func (h *Handler) forwardFor(req *server.Request, r kmsg.Request) kmsg.Response 
 	defer req.Waited(req.Now())
 	img := h.cfg.Manager.Image()
 	wanted := h.cfg.Access.Enabled() || h.quotas.LimitsOf(img).Mutations() || changesToken(r.Key())
-	if !wanted || img.Level() < metaimage.LevelSecurity { // older controllers do not support Envelope
+	if !wanted {
 		return h.forward(r)
 	}
 	resp, err := h.cfg.Controllers.Forward(envelope(r, req.Conn.Caller(), string(req.ClientID)))

@@ -51,13 +51,6 @@ func backupEvents() []Event {
 			Action:  "Give all brokers the same properties. `moldau backup status` lists the brokers that have enabled backups.",
 		},
 		{
-			Name:    "backup-policy-ignored",
-			Level:   "WARN",
-			Meaning: "The cluster takes backups, but has brokers of version 0.3.0 or earlier. They follow only their own properties, so they can delete objects that restore points need.",
-			Attrs:   []Attr{{"brokers", "the IDs of those brokers"}},
-			Action:  "Give all brokers the same `moldau.backup.*` properties until you have upgraded them.",
-		},
-		{
 			Name:    "backup-verification-failed",
 			Level:   "ERROR",
 			Meaning: "A restore point needs an object that is missing or corrupt, or it could not be read with the store and the key ring.",

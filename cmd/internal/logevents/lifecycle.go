@@ -26,6 +26,18 @@ func lifecycleEvents() []Event {
 				"`controller.quorum.bootstrap.servers`, and the network between the nodes.",
 		},
 		{
+			Name:  "waiting-for-cluster-level",
+			Level: "WARN",
+			Meaning: "The node does not serve clients, because its cluster has not completed the upgrade to " +
+				"version 0.5.0. The event repeats when the list of nodes changes.",
+			Attrs: []Attr{
+				{"cluster_level", "the cluster's level"}, {"required", "the level that the node waits for"},
+				{"older_nodes", "the brokers and controllers that last ran a version before 0.5.0"},
+				{"remedy", "the next step"},
+			},
+			Action: "See [Upgrade from an earlier version](../upgrading.md#upgrade-from-an-earlier-version).",
+		},
+		{
 			Name:  "voters-passed-over",
 			Level: "WARN",
 			Meaning: "`controller.quorum.voters` lists more voters than the cluster has. The list selects the voters only when " +

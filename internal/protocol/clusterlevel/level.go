@@ -11,22 +11,29 @@ import (
 )
 
 const (
-	// AutomaticMax is the highest level that a cluster reaches without a finalization.
-	AutomaticMax = 2
-	// Version04 is the level of version 0.4.0. It allows everything that 0.3.0 cannot read or enforce.
+	// Version04 is the level of version 0.4.0.
 	Version04 = 3
-	// Version05 is the level of version 0.5.0. It allows everything that 0.4.0 cannot read or enforce.
+	// Version05 is the level of version 0.5.0.
 	Version05 = 4
+	// Version06 is the level of version 0.6.0. It allows everything that 0.5.0 cannot read or enforce.
+	Version06 = 5
+
+	// AutomaticMax is the highest level that a cluster reaches without a finalization. It is also the
+	// lowest level at which this binary serves clients.
+	AutomaticMax = Version05
 	// Newest is the highest level that this binary supports.
-	Newest = Version05
+	Newest = Version06
 )
 
 // RequiredVersion returns the first version that supports a level. The metadata stores it with the
 // level, so that an older binary can name the version that it must be replaced with. The result is
 // empty for the levels of the releases that did not store it.
 func RequiredVersion(level int16) string {
-	if level == Version05 {
+	switch level {
+	case Version05:
 		return "0.5.0"
+	case Version06:
+		return "0.6.0"
 	}
 	return ""
 }

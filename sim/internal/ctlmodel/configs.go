@@ -184,9 +184,9 @@ func (w *world) resourceCauses(r metaimage.Resource) causes {
 		}
 		return when(r.Name != "" && !w.brokers[id].registered, kafka.ErrBrokerIDNotRegistered)
 	case metaimage.ResourceGroup, metaimage.ResourceClientMetrics:
-		return when(r.Name == "", kafka.ErrInvalidRequest).or(w.level < metaimage.LevelGroupProtocols, kafka.ErrUnsupportedVersion)
+		return when(r.Name == "", kafka.ErrInvalidRequest)
 	case metaimage.ResourceTenant:
-		return when(w.level < metaimage.LevelTenants, kafka.ErrUnsupportedVersion)
+		return nil
 	}
 	return causes{kafka.ErrInvalidRequest}
 }

@@ -13,7 +13,7 @@ import (
 const featureUpdatesMax = 64
 
 // levelAutomaticMax is the highest cluster level that needs no finalization.
-const levelAutomaticMax metaimage.Level = 2
+const levelAutomaticMax metaimage.Level = 4
 
 // protocolFeatures lists the features that select client protocols.
 var protocolFeatures = []string{metaimage.FeatureGroupVersion, metaimage.FeatureShareVersion, metaimage.FeatureStreamsVersion, metaimage.FeatureTransactionVersion}
@@ -78,7 +78,6 @@ func (w *world) mayUpdate(version int16, u featureUpdate, voters []int32) bool {
 	switch {
 	case version > 0 && (u.UpgradeType < 1 || u.UpgradeType > 3):
 	case !slices.ContainsFunc(w.cfg.Supported, func(f controller.FeatureRange) bool { return f.Name == u.Feature && f.Min <= level && level <= f.Max }):
-	case w.level < metaimage.LevelGroupProtocols && slices.Contains(protocolFeatures, u.Feature):
 	case level < now && (!down || u.Feature == metaimage.FeatureMetadataVersion), level > now && down:
 	case level != now && u.Feature == metaimage.FeatureGroupVersion && w.brokersWith(func(b *broker) bool { return b.groupVersionMax < level }) != 0:
 	case level != now && !w.controllersSupport(level, voters):
@@ -114,7 +113,7 @@ func (w *world) finalize() {
 			supported = min(supported, c.level)
 		}
 	}
-	rises := update.UpgradeType == 1 && levelAutomaticMax <= w.level && w.level < level && level <= supported
+	rises := update.UpgradeType == 1 && w.level < level && level <= supported
 	req := &kmsg.UpdateFeaturesRequest{Version: 2, ValidateOnly: w.oneIn(5), FeatureUpdates: []featureUpdate{update}}
 	w.active.SetVoters(voters)
 	if w.request(req, when(!rises && level != w.level, kafka.ErrInvalidUpdateVersion)) == nil {
@@ -126,31 +125,42 @@ func (w *world) finalize() {
 	}
 }
 
-// raiseLevel checks that the cluster level rises to the highest one that all brokers and voters support, up
-// to levelAutomaticMax.
+// raiseLevel checks that the cluster level rises to levelAutomaticMax once all brokers and voters support it.
 func (w *world) raiseLevel() {
-	voters, level := pick(w, nil, []int32{0}, []int32{0, 1}), levelAutomaticMax
+	voters := pick(w, nil, []int32{0}, []int32{0, 1})
 	if w.registered() == 0 {
 		voters = []int32{0}
 	}
+	supported := levelAutomaticMax
 	for _, id := range w.registered().list() {
-		level = min(level, w.brokers[id].level)
+		supported = min(supported, w.brokers[id].level)
 	}
 	for _, id := range voters {
 		c, _ := w.facts[controllerFact(id)].(controllerRegistration)
-		level = min(level, c.level)
+		supported = min(supported, c.level)
 	}
+	rises := w.level < levelAutomaticMax && supported == levelAutomaticMax
 	records := w.active.RaiseLevel(voters)
-	if len(records) == 0 && level <= w.level {
+	if len(records) == 0 && !rises {
 		return
 	}
 	w.record("raise the cluster level", nil, records)
-	w.wroteNothing(level <= w.level)
+	w.wroteNothing(!rises)
 	for _, f := range w.cfg.Supported {
-		if f.Name == metaimage.FeatureMetadataVersion || level >= metaimage.LevelGroupProtocols && slices.Contains(protocolFeatures, f.Name) {
+		added := w.level < metaimage.LevelEntries && slices.Contains(protocolFeatures, f.Name)
+		if f.Name == metaimage.FeatureMetadataVersion || added {
 			w.facts[featureFact(f.Name)] = f.Max
 		}
 	}
-	w.level = level
+	w.level = levelAutomaticMax
 	w.verify()
+}
+
+// upgrade takes one step in a cluster below levelAutomaticMax, which accepts no administrative request.
+func (w *world) upgrade() {
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "early", NumPartitions: 1, ReplicationFactor: 1}}
+	w.request(create, causes{kafka.ErrUnsupportedVersion}, "early")
+	restart := func() { w.restart(pick(w, w.peers...)) }
+	pick(w, restart, restart, w.pass, w.registerController, w.unregisterBroker, w.failOver)()
 }

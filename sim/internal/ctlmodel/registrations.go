@@ -65,7 +65,7 @@ func (w *world) registration(p *peer) *kmsg.BrokerRegistrationRequest {
 			req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 		}
 	}
-	if w.level >= metaimage.LevelGroupProtocols && w.oneIn(10) {
+	if w.level >= metaimage.LevelEntries && w.oneIn(10) {
 		req.Features[1].MaxSupportedVersion = 0
 	}
 	req.Features = append(req.Features, make([]kmsg.BrokerRegistrationRequestFeature, mostly(w, 0, featuresMax-len(req.Features)))...)
@@ -271,7 +271,7 @@ func (w *world) registerController() {
 		Listeners: make([]kmsg.ControllerRegistrationRequestListener, r.listeners), Features: make([]kmsg.ControllerRegistrationRequestFeature, r.features),
 	}
 	if r.features > 0 {
-		r.level = mostly(w, metaimage.LevelNewest, 1, 2)
+		r.level = mostly(w, metaimage.LevelNewest, 1, 3, 4)
 		req.Features[0] = kmsg.ControllerRegistrationRequestFeature{Name: metaimage.FeatureLevels, MaxSupportedVersion: int16(r.level)}
 	}
 	found := when(id < 0 || r.listeners == 0 || r.listeners > listenersMax || r.features > featuresMax, kafka.ErrInvalidRegistration).

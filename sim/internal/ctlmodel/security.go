@@ -14,7 +14,6 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/policy/quota"
 )
@@ -23,7 +22,7 @@ import (
 const securityItemsMax = 1000
 
 func (w *world) securityCauses(items int) causes {
-	return when(w.level < metaimage.LevelSecurity, kafka.ErrUnsupportedVersion).or(items > securityItemsMax, kafka.ErrInvalidRequest)
+	return when(items > securityItemsMax, kafka.ErrInvalidRequest)
 }
 
 func aclFact(r acl.Rule) fact {

@@ -44,7 +44,7 @@ func (w *world) propose() {
 	}
 	defer w.verify()
 	var proposal metarecord.NoOp
-	found := when(w.level < metaimage.LevelStore, kafka.ErrUnsupportedVersion)
+	var found causes
 	if w.oneIn(3) {
 		proposal.Entries = several(w, w.drawEntry)
 	}
@@ -137,7 +137,7 @@ func mirrorOf(s settings) mirror {
 }
 
 func (w *world) mayMirror(topic string, state mirrorapi.State) bool {
-	return state.Valid() && (!state.ReadOnly() || w.level >= metaimage.LevelMirrors && topic != internalTopic)
+	return state.Valid() && (!state.ReadOnly() || topic != internalTopic)
 }
 
 func (w *world) alterMirror() {

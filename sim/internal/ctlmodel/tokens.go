@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/policy/quota"
 	"github.com/moldau/moldau/broker/policy/sasl"
@@ -37,8 +36,8 @@ func tokenOf(t *metarecord.DelegationToken) token {
 func (w *world) tokenCaller() (user string, found causes) {
 	user = pick(w, "a", "a", "b", "c")
 	w.payer = mostly(w, &quota.Payer{User: user}, nil)
-	return user, when(w.payer == nil, kafka.ErrDelegationTokenRequestNotAllowed).or(w.cfg.Tokens.Secret == "", kafka.ErrDelegationTokenAuthDisabled).
-		or(w.level < metaimage.LevelDelegationTokens, kafka.ErrUnsupportedVersion)
+	return user, when(w.payer == nil, kafka.ErrDelegationTokenRequestNotAllowed).
+		or(w.cfg.Tokens.Secret == "", kafka.ErrDelegationTokenAuthDisabled)
 }
 
 func (w *world) anyPeriod() int64 { return pick[int64](w, -1, 0, 500, 1000, 5000, math.MaxInt64) }

@@ -178,8 +178,8 @@ func (w *world) addPartitions(t *topic, n, factor int, all [][]int32) {
 	if logged == nil || logged.NumPartitions() != len(t.partitions)+n || logged.KafkaHash && t.name != internalTopic {
 		failf("topic %s is not in the metadata with %d new partitions", t.name, n)
 	}
-	if t.name == internalTopic && len(t.partitions) == 0 && logged.KafkaHash != (w.level >= metaimage.LevelGroupHash) {
-		failf("the offsets topic has the wrong hash function for the cluster level")
+	if t.name == internalTopic && len(t.partitions) == 0 && !logged.KafkaHash {
+		failf("the offsets topic has the wrong hash function")
 	}
 	if all == nil {
 		for i := range n {

@@ -70,6 +70,10 @@ func Run(seed uint64, steps int) (err error) {
 	w.start()
 	actions := w.drawActions()
 	for range steps {
+		if w.level < levelAutomaticMax {
+			w.upgrade()
+			continue
+		}
 		pick(w, actions...)()
 		if w.oneIn(100) {
 			w.loseDecision()
@@ -105,10 +109,10 @@ func newWorld(draw *rand.Rand) *world {
 // start bootstraps the cluster. Some clusters start with the metadata of an older release.
 func (w *world) start() {
 	if w.oneIn(5) {
-		level := pick[metaimage.Level](w, 0, 1, 2)
+		level := pick[metaimage.Level](w, 0, 1, 2, 3, 4)
 		w.append([]metarecord.Record{&metarecord.FeatureLevel{Name: metaimage.FeatureMetadataVersion, FeatureLevel: level.MetadataVersion(), Level: int16(level)}})
 		for _, p := range w.peers {
-			p.level = pick(w, level, level+1, metaimage.LevelNewest)
+			p.level = pick(w, level, levelAutomaticMax, metaimage.LevelNewest)
 		}
 	}
 	w.state = load(w.log)

@@ -37,7 +37,7 @@ func wantTasks(t *testing.T, tasks Tasks, want string) {
 
 // leader returns a log with two closed segments and an active one. Each has 100 bytes and the same key.
 func leader(pairs string, timestamp int64) *Log {
-	l := &Log{Settings: settings(pairs), Offsets: Offsets{0, 30, 30, 30}, Leading: true, InSync: true, Cleanable: true}
+	l := &Log{Settings: settings(pairs), Offsets: Offsets{0, 30, 30, 30}, Leading: true, InSync: true}
 	for base := int64(0); base < l.End; base += 10 {
 		l.Segments = append(l.Segments, Segment{
 			Base: base, End: base + 10, Bytes: 100, Active: base == 20, FirstMs: timestamp, NewestMs: timestamp, Records: []Record{{Offset: base, Key: "k"}},

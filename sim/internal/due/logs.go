@@ -43,8 +43,7 @@ type Log struct {
 	Moved bool
 	// Segments omits an active segment that is empty.
 	Segments []Segment
-	// Cleanable is set if the cluster level allows compaction. CleanedTo is the end of the latest pass.
-	Cleanable bool
+	// CleanedTo is the end of the latest pass.
 	CleanedTo int64
 	// CleanerRetryMs is the pause after a pass that has found no space.
 	CleanerRetryMs float64
@@ -75,7 +74,7 @@ func (t *Tasks) Log(l *Log, c Clock) {
 	if len(l.Segments) > 0 && l.Segments[0].End <= l.Start && !l.Segments[0].Active {
 		t.add(FileDeletion, set.Number(retentionCheck), "%s keeps the deleted segment at offset %d", l.Name, l.Segments[0].Base)
 	}
-	if l.Cleanable && set.Policy("compact") && set.enabled("log.cleaner.enable") && set.Number("log.cleaner.threads") > 0 {
+	if set.Policy("compact") && set.enabled("log.cleaner.enable") && set.Number("log.cleaner.threads") > 0 {
 		from := l.firstDirty()
 		pause := max(set.Number("log.cleaner.backoff.ms"), l.CleanerRetryMs) + set.paced(queuedBytes, "log.cleaner.io.max.bytes.per.second")
 		t.queue(Task{

@@ -122,7 +122,6 @@ func (s *surveyor) replica(n *world.Node, id probe.Partition, p *metaimage.Parti
 	log.Node = n.ID
 	log.Settings = s.settings(n, metaimage.Resource{Type: metaimage.ResourceTopic, Name: id.Topic})
 	log.InSync, log.Moved = p.InISR(n.ID), len(p.Adding)+len(p.Removing) > 0 && len(p.ISR) == len(p.Replicas)
-	log.Cleanable = s.img.Level() >= metaimage.LevelCompaction
 	if pause, waits := s.retries.Load(ReplicaKey{n.ID, PartitionKey{id.Topic, id.Index}}); waits {
 		log.CleanerRetryMs = float64(pause.(time.Duration).Milliseconds())
 	}

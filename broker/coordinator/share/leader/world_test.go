@@ -108,7 +108,7 @@ func (noPeers) Moved(int32, []shard.Move) {}
 func (noPeers) Propose([]shard.Proposed)  {}
 
 // anyTopic is the share coordinator's view of the cluster.
-type anyTopic struct{ coord.Topics }
+type anyTopic struct{ coord.Cluster }
 
 func (anyTopic) Name(kafka.UUID) (string, bool) { return "jobs", true }
 func (anyTopic) Partitions(string) int          { return 1 }

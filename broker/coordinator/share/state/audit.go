@@ -19,7 +19,7 @@ func (s *Snapshot) equal(o *Snapshot) bool {
 }
 
 // expectedCode returns the result that an operation must have.
-func expectedCode(op *Op, old *stored, topics coord.Topics) kafka.ErrorCode {
+func expectedCode(op *Op, old *stored, topics coord.Cluster) kafka.ErrorCode {
 	name, _ := topics.Name(op.Key.Topic)
 	byLeader := op.Verb == kmsg.ReadShareGroupState || op.Verb == kmsg.WriteShareGroupState
 	malformed := slices.ContainsFunc(op.Batches, func(b Batch) bool {
@@ -44,7 +44,7 @@ func expectedCode(op *Op, old *stored, topics coord.Topics) kafka.ErrorCode {
 }
 
 // auditHandle checks the result of an operation, the new state and its record. old is the earlier state.
-func (m *Machine) auditHandle(op *Op, old *stored, topics coord.Topics, out *coord.Outcome) {
+func (m *Machine) auditHandle(op *Op, old *stored, topics coord.Cluster, out *coord.Outcome) {
 	result, is := out.Replies[0].Response.(*Reply).Result, m.states[op.Key]
 	code := expectedCode(op, old, topics)
 	tooLarge := result.Code == kafka.ErrMessageTooLarge && old != nil && 115+EpochsKept*epochBytes+len(op.Key.Group)+2*batchBytesMin*(len(old.Batches)+2*len(op.Batches)) > m.maxBytes
@@ -147,7 +147,7 @@ func auditReplay(k Key, old, is *stored, rec coord.Record) {
 }
 
 // auditTick checks that a sweep removes exactly the state of deleted topics, and that it makes progress.
-func (m *Machine) auditTick(old map[Key]*stored, topics coord.Topics, out *coord.Outcome) {
+func (m *Machine) auditTick(old map[Key]*stored, topics coord.Cluster, out *coord.Outcome) {
 	invariant.Expect(len(old)-len(m.states) == len(out.Records) && (len(out.Records) > 0 || !m.sweep), "share state: the records of a sweep do not match its work")
 	for _, rec := range out.Records {
 		e, err := Decode(rec)

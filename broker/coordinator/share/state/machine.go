@@ -48,7 +48,7 @@ func (m *Machine) Census() []coord.Count {
 }
 
 // Handle implements coord.Machine.
-func (m *Machine) Handle(t coord.Times, topics coord.Topics, req coord.Request) coord.Outcome {
+func (m *Machine) Handle(t coord.Times, topics coord.Cluster, req coord.Request) coord.Outcome {
 	out, reply := coord.Outcome{Barrier: true}, &Reply{Result: Result{Code: kafka.ErrInvalidRequest}}
 	out.Replies = []coord.Reply{{Token: req.Token, Response: reply}}
 	c, ok := req.Body.(*Call)
@@ -97,7 +97,7 @@ func (m *Machine) Handle(t coord.Times, topics coord.Topics, req coord.Request) 
 	return out
 }
 
-func validate(op *Op, old *stored, topics coord.Topics) Result {
+func validate(op *Op, old *stored, topics coord.Cluster) Result {
 	name, exists := topics.Name(op.Key.Topic)
 	switch {
 	case op.Key.Group == "" || len(op.Key.Group) > math.MaxInt16:
@@ -207,7 +207,7 @@ func (m *Machine) Replay(rec coord.Record, _ int64) error {
 }
 
 // Loaded implements coord.Machine. Topics may have been deleted while there was no coordinator.
-func (m *Machine) Loaded(coord.Times, coord.Topics) { m.sweep = true }
+func (m *Machine) Loaded(coord.Times, coord.Cluster) { m.sweep = true }
 
 // Deleted implements coord.Machine.
 func (m *Machine) Deleted([]metaimage.TopicRef) { m.sweep = true }
@@ -216,7 +216,7 @@ func (m *Machine) Deleted([]metaimage.TopicRef) { m.sweep = true }
 func (m *Machine) Deadline() (clock.Mono, bool) { return 0, m.sweep }
 
 // Tick implements coord.Machine. It removes one batch of the state of deleted topics.
-func (m *Machine) Tick(_ coord.Times, topics coord.Topics) (out coord.Outcome) {
+func (m *Machine) Tick(_ coord.Times, topics coord.Cluster) (out coord.Outcome) {
 	if !m.sweep {
 		return out
 	}

@@ -61,7 +61,7 @@ func FuzzDecode(f *testing.F) {
 
 // oneTopic is a cluster with one topic of one partition, if exists is true.
 type oneTopic struct {
-	coord.Topics
+	coord.Cluster
 	exists bool
 }
 

@@ -78,11 +78,9 @@ func printRecovery(a *clikit.App, plan *broker.RecoveryPlan) {
 		a.Printlnf("lost: any acknowledged records that only the lost brokers had, in the topics %s; new records then reuse their offsets", strings.Join(plan.Exposed, ", "))
 		a.Printlnf("a backup may have those records; after the recovery, run: moldau backup restore --topic TOPIC --at TIME --as NAME")
 	}
-	if plan.EndsRollback {
-		a.Printlnf("lost: the rollback to version 0.3.0, whose controllers cannot vote in a recovered quorum")
-	}
 	if plan.Unidentified {
-		a.Printlnf("warning: execute the recovery on only one voter; until the upgrade to version 0.5.0 is finalized, nodes cannot detect a second recovery, and would lose changes")
+		a.Printlnf("warning: execute the recovery on only one voter; " +
+			"below cluster level 4, nodes cannot detect a second recovery, and would lose changes")
 	}
 	if len(plan.Tiered) > 0 {
 		a.Printlnf("the object store may have uploads that this metadata misses, and consumers get errors at their offsets; after the recovery, run: moldau store rebuild %s", strings.Join(plan.Tiered, " "))

@@ -103,9 +103,13 @@ func newWorld(w World) *world {
 }
 
 // topics returns the metadata, in which each partition is on its own broker.
-func (x *world) topics() coord.Topics { return topics{x} }
+func (x *world) topics() coord.Cluster { return topics{x: x} }
 
-type topics struct{ x *world }
+type topics struct {
+	coord.Cluster // the methods that transactions do not use
+
+	x *world
+}
 
 func (topics) Name(kafka.UUID) (string, bool) { return topicName, true }
 func (topics) ID(string) (kafka.UUID, bool)   { return kafka.UUID{1}, true }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
-	"github.com/moldau/moldau/internal/protocol/ownership"
 	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/draws"
@@ -91,19 +90,15 @@ func (c *combination) addQuotas() {
 	c.CountIf("quotas", func(harness.Effects) bool { return applied })
 }
 
-// addClusterLevel starts the cluster as an upgrade that is not finalized.
+// addClusterLevel starts the cluster at an old level, which first rises automatically and is then finalized.
 func (c *combination) addClusterLevel() {
-	c.Tune(func(s *world.Settings) { s.Tuning.FirstLevel = clusterlevel.AutomaticMax })
+	c.Tune(func(s *world.Settings) { s.Tuning.FirstLevel = int16(metaimage.LevelEntries) })
 	level := func(to metaimage.Level) operations.Change {
 		return operations.Change{Features: true, Values: harness.Values(clusterlevel.Feature, fmt.Sprint(to)), Downgrade: to < metaimage.LevelNewest}
 	}
-	requested, finalized := false, false
+	finalized := false
 	c.CountIf("cluster-level", func(harness.Effects) bool { return finalized })
 	c.switches = append(c.switches, func(s *switcher) {
-		if !requested {
-			s.mustReject(s.TopicChange(inputTopic, ownership.ReplicasProperty, "3"))
-		}
-		requested = true
 		if s.operator.Apply(level(metaimage.LevelNewest)) == nil {
 			finalized = true
 			s.Expect("the upgrade is finalized", func(img *metaimage.Image) bool { return img.Level() == metaimage.LevelNewest })

@@ -153,9 +153,7 @@ func (r *aclChanger) round(ctx context.Context, admin *kadm.Client, user string)
 	allowed := r.allow(ctx, admin, rule)
 	r.holds(ctx, user, "allowed")
 	r.tokenRound(ctx, user)
-	if r.image().Level() >= metaimage.LevelUserGroups {
-		r.groupRound(ctx, admin, user)
-	}
+	r.groupRound(ctx, admin, user)
 	r.write(ctx, user, "before it may")
 	writes := r.allow(ctx, admin, write)
 	r.write(ctx, user, "")

@@ -143,7 +143,7 @@ func (m *Type) find(id string) *Group {
 
 // enabled reports whether the cluster supports consumer groups and this broker serves them.
 func (m *Type) enabled() bool {
-	return modern.Enabled(m.Step) && m.Cluster.Feature(metaimage.FeatureGroupVersion) >= 1 && m.Cluster.GroupSettings("").Consumer.Enabled
+	return m.Cluster.Feature(metaimage.FeatureGroupVersion) >= 1 && m.Cluster.GroupSettings("").Consumer.Enabled
 }
 
 // failure is the error of a request. The messages match Kafka's.

@@ -12,7 +12,6 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 )
 
@@ -22,15 +21,6 @@ func static(r *heartbeat) { r.InstanceID = new("i") }
 
 func matching(regex string) func(*heartbeat) {
 	return func(r *heartbeat) { r.SubscribedTopicNames, r.SubscribedTopicRegex = []string{}, &regex }
-}
-
-func TestOlderClusterWritesNoRecords(t *testing.T) {
-	w := newWorld(t)
-	w.level = metaimage.LevelGroupProtocols - 1
-	w.want(w.beat("a", 0, nil), "UNSUPPORTED_VERSION")
-	if len(w.batches) > 0 {
-		t.Errorf("wrote %v", w.batches)
-	}
 }
 
 // A member that keeps sending heartbeats is removed if it does not revoke, also after a failover.

@@ -14,7 +14,6 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 )
 
@@ -36,7 +35,6 @@ type world struct {
 	replies  map[coord.Token]kmsg.Response
 	caller   coord.Caller
 	settings config.Group
-	level    metaimage.Level
 	topics   map[string]int // partition counts
 	// initialDelay delays the first rebalance of a classic group, from the next reload on.
 	initialDelay time.Duration
@@ -53,7 +51,7 @@ func newWorld(t failer, properties ...string) *world {
 	}
 	w := &world{
 		t: t, now: coord.Times{Wall: 1e12}, replies: map[coord.Token]kmsg.Response{}, topics: map[string]int{"t": 4},
-		settings: config.ResolveGroup(config.Layers{Static: static}), level: metaimage.LevelGroupProtocols,
+		settings: config.ResolveGroup(config.Layers{Static: static}),
 	}
 	w.reload()
 	return w
@@ -75,7 +73,6 @@ func (w *world) Keeps(string, string) int32         { return 0 }
 func (w *world) Leader(string, int32) int32         { return 0 }
 func (w *world) Racks(string, int32) []string       { return nil }
 func (w *world) GroupSettings(string) *config.Group { return &w.settings }
-func (w *world) Level() metaimage.Level             { return w.level }
 func (w *world) Feature(string) int16               { return 1 }
 func (w *world) TopicNames() iter.Seq[string] {
 	return slices.Values(slices.Sorted(maps.Keys(w.topics)))

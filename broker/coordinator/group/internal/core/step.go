@@ -43,8 +43,8 @@ type Step struct {
 }
 
 // Begin stores the arguments of a call and resets the outcome.
-func (s *Step) Begin(t coord.Times, topics coord.Topics) {
-	s.Now, s.Cluster, s.Out = t, coord.ClusterOf(topics), coord.Outcome{}
+func (s *Step) Begin(t coord.Times, topics coord.Cluster) {
+	s.Now, s.Cluster, s.Out = t, topics, coord.Outcome{}
 	s.DiscardRecords()
 }
 

@@ -10,9 +10,6 @@ package modern
 import (
 	"maps"
 	"slices"
-
-	"github.com/moldau/moldau/broker/coordinator/group/internal/core"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 )
 
 // Special member epochs in a heartbeat.
@@ -24,9 +21,6 @@ const (
 
 // EpochInitial is the group epoch and the target assignment epoch of a new group.
 const EpochInitial = 1
-
-// Enabled reports whether every node of the cluster can read the records of these protocols.
-func Enabled(s *core.Step) bool { return s.Cluster.Level() >= metaimage.LevelGroupProtocols }
 
 // SortedKeys returns the keys of m in ascending order.
 func SortedKeys[V any](m map[string]V) []string {

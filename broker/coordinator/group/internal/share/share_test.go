@@ -12,7 +12,6 @@ import (
 	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/coordinator/share/state"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 )
 
@@ -71,7 +70,6 @@ func (w *world) Keeps(string, string) int32         { return 0 }
 func (w *world) Leader(string, int32) int32         { return 0 }
 func (w *world) Racks(string, int32) []string       { return nil }
 func (w *world) GroupSettings(string) *config.Group { return &w.settings }
-func (w *world) Level() metaimage.Level             { return metaimage.LevelGroupProtocols }
 func (w *world) Feature(string) int16               { return 1 }
 func (w *world) TopicNames() iter.Seq[string]       { return slices.Values([]string{"t"}) }
 

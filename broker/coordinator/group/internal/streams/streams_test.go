@@ -14,7 +14,6 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 )
 
@@ -35,7 +34,6 @@ func (c *cluster) ID(name string) (kafka.UUID, bool)  { return kafka.UUID{name[0
 func (c *cluster) Partitions(name string) int         { return c.topics[name] }
 func (c *cluster) Racks(string, int32) []string       { return nil }
 func (c *cluster) Feature(string) int16               { return c.version }
-func (c *cluster) Level() metaimage.Level             { return metaimage.LevelNewest }
 func (c *cluster) GroupSettings(string) *config.Group { return &c.settings }
 
 // world is a coordinator with its log.
