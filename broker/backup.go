@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/remote/backup"
 	"github.com/moldau/moldau/broker/remote/backup/catalog"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 // startBackup starts this broker's part in backups, if the node or the cluster has a store. The
@@ -54,7 +55,7 @@ func (b *Broker) readBackup(id kafka.TopicPartition, from int64, timeout time.Du
 }
 
 // serveBackup implements api.Config.Backup.
-func (b *Broker) serveBackup(op backupapi.Op, body []byte) (result any, err error) {
+func (b *Broker) serveBackup(op operation.Op, body []byte) (result any, err error) {
 	switch s := b.backup.Load(); {
 	case op == backupapi.OpStatus && (s == nil || !s.Enabled()):
 		result = backupapi.Status{Coordinator: -1, AgeMs: -1}

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 // backedUp returns the properties of a node that takes backups only on request, followed by more.
@@ -66,9 +67,9 @@ func (c *cluster) requireStartError(id int32, want string, properties ...config.
 	}
 }
 
-func (c *client) backupRequest(op backupapi.Op, body, result any) error {
+func (c *client) backupRequest(op operation.Op, body, result any) error {
 	c.t.Helper()
-	return backupapi.ParseResponse(c.roundTrip(backupapi.NewRequest(op, body)).(*kmsg.DescribeClusterResponse), result)
+	return operation.ParseResponse(c.roundTrip(operation.NewRequest(op, body)).(*kmsg.DescribeClusterResponse), result)
 }
 
 func (c *client) backupStatus() (s backupapi.Status) {

@@ -20,6 +20,8 @@ import (
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/extension"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 func TestRestoreBringsBackRecordsAndMetadata(t *testing.T) {
@@ -355,9 +357,11 @@ func TestBackupRequestsNeedPermissions(t *testing.T) {
 	c, in := newACLCluster(t)
 	defer c.stopAll()
 	admin, alice := in(1, "node"), in(1, "alice")
-	allowed := func() (ops []backupapi.Op) {
-		for _, op := range []backupapi.Op{backupapi.OpStatus, backupapi.OpList, backupapi.OpNow, backupapi.OpVerify, backupapi.OpInternal + 1} {
-			resp := alice.roundTrip(backupapi.NewRequest(op, nil)).(*kmsg.DescribeClusterResponse)
+	allowed := func() (ops []operation.Op) {
+		for _, op := range []operation.Op{
+			backupapi.OpStatus, backupapi.OpList, backupapi.OpNow, backupapi.OpVerify, extension.OpBackupHold,
+		} {
+			resp := alice.roundTrip(operation.NewRequest(op, nil)).(*kmsg.DescribeClusterResponse)
 			if kafka.ErrorCode(resp.ErrorCode) != kafka.ErrClusterAuthorizationFailed {
 				ops = append(ops, op)
 			}
@@ -382,8 +386,8 @@ func TestRestoreOfATopicNeedsPermissions(t *testing.T) {
 	defer c.stopAll()
 	admin, alice := in(1, "node"), in(1, "alice")
 	denied := func(topic string, want kafka.ErrorCode) bool {
-		code := func(op backupapi.Op, body any) kafka.ErrorCode {
-			return kafka.ErrorCode(alice.roundTrip(backupapi.NewRequest(op, body)).(*kmsg.DescribeClusterResponse).ErrorCode)
+		code := func(op operation.Op, body any) kafka.ErrorCode {
+			return kafka.ErrorCode(alice.roundTrip(operation.NewRequest(op, body)).(*kmsg.DescribeClusterResponse).ErrorCode)
 		}
 		return code(backupapi.OpPlan, backupapi.PlanRequest{Topic: topic}) == want && code(backupapi.OpRead, backupapi.Read{Topic: topic}) == want
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
 
@@ -263,7 +264,7 @@ func TestStoreRepairsAreAuthorizedAndAudited(t *testing.T) {
 	request := storeapi.Rebuild{TopicPartition: storeapi.TopicPartition{Topic: "t"}, Execute: true}
 	for _, user := range []string{"eve", "root"} {
 		c := n.as(user, n.broker.Addr())
-		for _, op := range []backupapi.Op{storeapi.OpReplace, storeapi.OpRebuild} {
+		for _, op := range []operation.Op{storeapi.OpReplace, storeapi.OpRebuild} {
 			if err := c.backupRequest(op, request, new(any)); err == nil {
 				t.Errorf("request %d of %s succeeded without a store", op, user)
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/base/waits"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 
@@ -170,7 +171,7 @@ func TestBackupRequestWithoutCoordinatorIsRetriable(t *testing.T) {
 	c := w.nodes[4].client()
 	c.backUp(backupapi.Now{})
 	w.stop(1)
-	resp := c.roundTrip(backupapi.NewRequest(backupapi.OpNow, backupapi.Now{})).(*kmsg.DescribeClusterResponse)
+	resp := c.roundTrip(operation.NewRequest(backupapi.OpNow, backupapi.Now{})).(*kmsg.DescribeClusterResponse)
 	if code := kafka.ErrorCode(resp.ErrorCode); code != kafka.ErrCoordinatorNotAvailable {
 		t.Errorf("got %s", code)
 	}

@@ -8,12 +8,13 @@ import (
 
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 // backups returns the policy and the state of the cluster's backups.
 func backups(r *request) (any, error) {
 	s, err := r.admin().BackupStatus(r.Context())
-	if errors.Is(err, backupapi.ErrUnsupported) || admin.IsUnsupported(err) {
+	if errors.Is(err, operation.ErrUnsupported) || admin.IsUnsupported(err) {
 		return map[string]any{"supported": false}, nil
 	}
 	return map[string]any{"supported": true, "status": s}, err

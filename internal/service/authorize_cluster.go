@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )
 
@@ -23,7 +24,7 @@ func describeClusterRequirements(req *kmsg.DescribeClusterRequest) ([]requiremen
 	if r, err := schemaapi.ParseRequest(req); err == nil && r.Read == nil && req.UnknownTags.Len() == 1 {
 		return []requirement{{acl.Read, acl.Topic, r.Topic}}, nil
 	}
-	if op, _, ok := backupapi.ParseRequest(req); ok && req.UnknownTags.Len() == 1 {
+	if op, _, ok := operation.ParseRequest(req); ok && req.UnknownTags.Len() == 1 {
 		switch op {
 		case backupapi.OpStatus, backupapi.OpList:
 			return []requirement{{acl.Describe, acl.Cluster, acl.ClusterName}}, nil

@@ -12,16 +12,17 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/extension"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 // The requests between brokers.
 const (
-	opPing    backupapi.Op = extension.OpBackupPing            // no body
-	opHold    backupapi.Op = extension.OpBackupHold            // takes a holdRequest
-	opRelease backupapi.Op = extension.OpBackupRelease         // takes a holdRequest; returns released
-	opUpload  backupapi.Op = extension.OpBackupUpload          // takes an uploadRequest; returns uploaded
-	opStatus  backupapi.Op = extension.OpBackupForwardedStatus // backupapi.OpStatus, forwarded to the coordinator
-	opNow     backupapi.Op = extension.OpBackupForwardedNow    // backupapi.OpNow, forwarded to the coordinator
+	opPing    operation.Op = extension.OpBackupPing            // no body
+	opHold    operation.Op = extension.OpBackupHold            // takes a holdRequest
+	opRelease operation.Op = extension.OpBackupRelease         // takes a holdRequest; returns released
+	opUpload  operation.Op = extension.OpBackupUpload          // takes an uploadRequest; returns uploaded
+	opStatus  operation.Op = extension.OpBackupForwardedStatus // backupapi.OpStatus, forwarded to the coordinator
+	opNow     operation.Op = extension.OpBackupForwardedNow    // backupapi.OpNow, forwarded to the coordinator
 )
 
 // ErrDisabled means that the cluster takes no backups.
@@ -29,7 +30,7 @@ var ErrDisabled = errors.New("backups are disabled: set moldau.backup.enable=tru
 
 // Serve handles a request that the caller has authorized. It blocks for a few seconds at most,
 // unless the store is slow to list restore points or to return batches.
-func (s *Service) Serve(op backupapi.Op, body []byte) (any, error) {
+func (s *Service) Serve(op operation.Op, body []byte) (any, error) {
 	switch op {
 	case backupapi.OpStatus:
 		return s.forward(opStatus, nil)
@@ -69,7 +70,7 @@ func decoded[Request, Result any](body []byte, handle func(Request) (Result, err
 }
 
 // forward sends a client's request to the coordinator.
-func (s *Service) forward(op backupapi.Op, body any) (backupapi.Status, error) {
+func (s *Service) forward(op operation.Op, body any) (backupapi.Status, error) {
 	if !s.Enabled() {
 		return backupapi.Status{}, ErrDisabled
 	}
@@ -99,7 +100,7 @@ type reply[Result any] struct {
 var errNoResponse = errors.New("no response")
 
 // callAll sends a request to each broker concurrently, and returns the replies in the same order.
-func callAll[Result any](s *Service, brokers []int32, timeout time.Duration, op backupapi.Op, body func(broker int32) any) []reply[Result] {
+func callAll[Result any](s *Service, brokers []int32, timeout time.Duration, op operation.Op, body func(broker int32) any) []reply[Result] {
 	type arrival struct {
 		index int
 		resp  kmsg.Response
@@ -107,7 +108,7 @@ func callAll[Result any](s *Service, brokers []int32, timeout time.Duration, op 
 	replies, arrivals := make([]reply[Result], len(brokers)), make(chan arrival, len(brokers))
 	for i, broker := range brokers {
 		replies[i] = reply[Result]{broker: broker, err: fmt.Errorf("broker %d: %w", broker, errNoResponse)}
-		s.cfg.Send(broker, backupapi.NewRequest(op, body(broker)), func(resp kmsg.Response) { arrivals <- arrival{i, resp} })
+		s.cfg.Send(broker, operation.NewRequest(op, body(broker)), func(resp kmsg.Response) { arrivals <- arrival{i, resp} })
 	}
 	timer := s.cfg.Clock.NewTimer(timeout)
 	defer timer.Stop()
@@ -116,7 +117,7 @@ func callAll[Result any](s *Service, brokers []int32, timeout time.Duration, op 
 		case a := <-arrivals:
 			if resp, ok := a.resp.(*kmsg.DescribeClusterResponse); ok {
 				r := &replies[a.index]
-				if r.err = backupapi.ParseResponse(resp, &r.result); r.err != nil {
+				if r.err = operation.ParseResponse(resp, &r.result); r.err != nil {
 					r.err = fmt.Errorf("broker %d: %w", r.broker, r.err)
 				}
 			}

@@ -27,10 +27,7 @@ func (h *Handler) describeCluster(req *server.Request, r *kmsg.DescribeClusterRe
 	if resp := h.health(req, r); resp != nil {
 		return resp
 	}
-	if resp := h.store(req, r); resp != nil {
-		return resp
-	}
-	if resp := h.backup(req, r); resp != nil {
+	if resp := h.operation(req, r); resp != nil {
 		return resp
 	}
 	if resp := h.repair(req, r); resp != nil {

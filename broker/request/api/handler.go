@@ -28,8 +28,8 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
-	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
@@ -98,10 +98,9 @@ type Config struct {
 	Throttle Throttle
 	// Send sends a request to a broker without blocking. done receives the response, or nil.
 	Send func(to int32, req kmsg.Request, done func(kmsg.Response))
-	// Backup handles an authorized backup request. If it is nil, such requests are not supported.
-	Backup func(op backupapi.Op, body []byte) (any, error)
-	// ReplaceStore handles an authorized replacement. If it is nil, the requests of package storeapi
-	// are not supported.
+	// Backup handles an authorized backup request.
+	Backup func(op operation.Op, body []byte) (any, error)
+	// ReplaceStore handles an authorized replacement.
 	ReplaceStore func(storeapi.Replace) (storeapi.Replacement, error)
 	// Diagnose handles an authorized health request. If it is nil, such requests are not supported.
 	Diagnose func(healthapi.Request) ([]byte, error)

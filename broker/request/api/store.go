@@ -6,39 +6,22 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/request/access"
 	"github.com/moldau/moldau/broker/request/internal/errorresponse"
-	"github.com/moldau/moldau/broker/request/server"
-	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
 
-// store handles a DescribeCluster request that carries a request of package storeapi. It returns nil
-// for any other.
-func (h *Handler) store(req *server.Request, r *kmsg.DescribeClusterRequest) kmsg.Response {
-	op, body, _ := backupapi.ParseRequest(r)
-	if op != storeapi.OpReplace && op != storeapi.OpRebuild || h.cfg.ReplaceStore == nil {
-		return nil
-	}
+// store handles an operation of package storeapi.
+func (h *Handler) store(c *operationCall) kmsg.Response {
 	var request storeapi.Rebuild // includes the fields of a Replace
-	if err := json.Unmarshal(body, &request); err != nil {
-		return errorresponse.New(r, kafka.ErrInvalidRequest, "invalid store request: "+err.Error())
-	}
-	name, detail := "ReplaceStore", ""
-	if op == storeapi.OpRebuild {
-		name, detail = "RebuildManifest", request.Topic+":"+strconv.Itoa(int(request.Partition))
-	}
-	may := h.accessFor(req)
-	if !may.MayCluster(acl.Alter) {
-		may.AuditRepair(name, detail, false, kafka.ErrNone)
-		return access.DeniedResponse(r, acl.Cluster)
+	if err := json.Unmarshal(c.body, &request); err != nil {
+		return errorresponse.New(c.request, kafka.ErrInvalidRequest, "invalid store request: "+err.Error())
 	}
 	var result any
 	var err error
 	started := true
-	if op == storeapi.OpRebuild {
+	if c.op == storeapi.OpRebuild {
 		result, started, err = h.cfg.Tier.Rebuild(request)
 	} else {
 		result, err = h.cfg.ReplaceStore(storeapi.Replace{Execute: request.Execute})
@@ -48,10 +31,26 @@ func (h *Handler) store(req *server.Request, r *kmsg.DescribeClusterRequest) kms
 		code = kafka.ErrUnknownServerError
 	}
 	if request.Execute && (started || err != nil) {
-		may.AuditRepair(name, detail, true, code)
+		name, detail := storeAuditNames(c.op, request)
+		c.may.AuditRepair(name, detail, true, code)
 	}
 	if err != nil {
-		return errorresponse.New(r, code, err.Error())
+		return errorresponse.New(c.request, code, err.Error())
 	}
-	return backupapi.NewResponse(result)
+	return operation.NewResponse(result)
+}
+
+func auditStoreDenial(c *operationCall) {
+	var request storeapi.Rebuild
+	_ = json.Unmarshal(c.body, &request) // a denial is audited even if the body is invalid
+	name, detail := storeAuditNames(c.op, request)
+	c.may.AuditRepair(name, detail, false, kafka.ErrNone)
+}
+
+// storeAuditNames returns the name of an operation in the audit log, and the partition that it concerns.
+func storeAuditNames(op operation.Op, request storeapi.Rebuild) (name, detail string) {
+	if op == storeapi.OpRebuild {
+		return "RebuildManifest", request.Topic + ":" + strconv.Itoa(int(request.Partition))
+	}
+	return "ReplaceStore", ""
 }

@@ -31,7 +31,7 @@ func (h *Handler) Inside(req kmsg.Request) kmsg.Response {
 		if resp := h.schemas(nil, r); resp != nil {
 			return resp
 		}
-		return h.backup(nil, r)
+		return h.operation(nil, r)
 	}
 	return h.insideForShares(req)
 }

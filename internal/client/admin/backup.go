@@ -10,31 +10,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 // backupRequest sends a backup request to the seed broker. The client's timeout limits each request.
-func (c *Client) backupRequest(ctx context.Context, op backupapi.Op, body, result any) error {
+func (c *Client) backupRequest(ctx context.Context, op operation.Op, body, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	var to kmsg.Requestor = c.raw
 	if op == backupapi.OpVerify { // only the broker that runs a verification knows it
 		to = c.seed
 	}
-	resp, err := backupapi.NewRequest(op, body).RequestWith(ctx, to)
+	resp, err := operation.NewRequest(op, body).RequestWith(ctx, to)
 	switch {
 	case err != nil:
 		return RequestError(err, "")
 	case resp.ErrorCode != 0 && resp.ErrorCode != kerr.UnknownServerError.Code:
 		return codeError(resp.ErrorCode, resp.ErrorMessage)
 	}
-	return backupapi.ParseResponse(resp, result)
+	return operation.ParseResponse(resp, result)
 }
 
 // coordinatorFailover is the time in which the cluster fences a failed backup coordinator, with a margin.
 const coordinatorFailover = 30 * time.Second
 
 // coordinatorRequest is like backupRequest, but waits for the replacement of a failed coordinator.
-func (c *Client) coordinatorRequest(ctx context.Context, op backupapi.Op, body any) (status backupapi.Status, err error) {
+func (c *Client) coordinatorRequest(ctx context.Context, op operation.Op, body any) (status backupapi.Status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, max(c.timeout, coordinatorFailover))
 	defer cancel()
 	err = Retry(ctx, func() error { return c.backupRequest(ctx, op, body, &status) })

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 func startFake(t *testing.T, brokers int) *kfake.Cluster {
@@ -53,8 +54,8 @@ func TestBackUpNowWaitsForTheNextCoordinator(t *testing.T) {
 	fake := startFake(t, 1)
 	unavailable := kmsg.NewPtrDescribeClusterResponse()
 	unavailable.ErrorCode = kerr.CoordinatorNotAvailable.Code
-	stored := backupapi.NewResponse(backupapi.Status{Coordinator: 3, Wanted: 5, Newest: &backupapi.Point{Sequence: 5}})
-	responses := []*kmsg.DescribeClusterResponse{unavailable, backupapi.NewResponse(backupapi.Status{Coordinator: 2, Wanted: 5}), unavailable, stored, stored, stored}
+	stored := operation.NewResponse(backupapi.Status{Coordinator: 3, Wanted: 5, Newest: &backupapi.Point{Sequence: 5}})
+	responses := []*kmsg.DescribeClusterResponse{unavailable, operation.NewResponse(backupapi.Status{Coordinator: 2, Wanted: 5}), unavailable, stored, stored, stored}
 	fake.ControlKey(int16(kmsg.DescribeCluster), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		resp := *responses[0]

@@ -10,22 +10,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
 
 // storeRequest sends a request of package storeapi to a broker. The client's timeout limits it.
-func (c *Client) storeRequest(ctx context.Context, broker int32, op backupapi.Op, body, result any) error {
+func (c *Client) storeRequest(ctx context.Context, broker int32, op operation.Op, body, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	resp, err := backupapi.NewRequest(op, body).RequestWith(ctx, c.raw.Broker(int(broker)))
+	resp, err := operation.NewRequest(op, body).RequestWith(ctx, c.raw.Broker(int(broker)))
 	switch {
 	case err != nil:
 		err = RequestError(err, "")
 	case resp.ErrorCode != 0 && resp.ErrorCode != kerr.UnknownServerError.Code:
 		err = codeError(resp.ErrorCode, resp.ErrorMessage)
 	default:
-		err = backupapi.ParseResponse(resp, result)
+		err = operation.ParseResponse(resp, result)
 	}
 	if err != nil {
 		return fmt.Errorf("broker %d: %w", broker, err)

@@ -1,37 +1,26 @@
 // Package backupapi defines what brokers and their tools share about backups: the requests, the
 // status, and the names of restore points in the object store.
 //
-// Kafka's protocol has no request for backups. A backup request is a DescribeCluster request with
-// a tagged field, which holds an Op and a JSON body. Other brokers ignore that field.
+// The requests have the envelope of package operation.
 package backupapi
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/moldau/moldau/internal/protocol/extension"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 // DrillProperty is the cluster-wide broker property that marks a restored cluster as a drill.
 const DrillProperty = "moldau.drill"
 
-// Op is the kind of a request.
-type Op byte
-
 // The requests of clients. OpStatus and OpList require Describe on the cluster, and the others
 // require Alter. OpPlan and OpRead also require Read on the topic.
 const (
-	OpStatus Op = extension.OpBackupStatus // no body; returns a Status
-	OpList   Op = extension.OpBackupList   // no body; returns []Point
-	OpNow    Op = extension.OpBackupNow    // takes a Now; returns a Status
-	OpVerify Op = extension.OpBackupVerify // takes a Verify; returns a Verification
-	OpPlan   Op = extension.OpRestorePlan  // takes a PlanRequest; returns a Plan
-	OpRead   Op = extension.OpRestoreRead  // takes a Read; returns Batches
-	// OpInternal is the first of the requests between brokers, which require ClusterAction.
-	OpInternal Op = extension.OpBackupPing
+	OpStatus operation.Op = extension.OpBackupStatus // no body; returns a Status
+	OpList   operation.Op = extension.OpBackupList   // no body; returns []Point
+	OpNow    operation.Op = extension.OpBackupNow    // takes a Now; returns a Status
+	OpVerify operation.Op = extension.OpBackupVerify // takes a Verify; returns a Verification
+	OpPlan   operation.Op = extension.OpRestorePlan  // takes a PlanRequest; returns a Plan
+	OpRead   operation.Op = extension.OpRestoreRead  // takes a Read; returns Batches
 )
 
 // Status describes the backups of a cluster.
@@ -93,52 +82,4 @@ type Verification struct {
 	Missing []string `json:"missing,omitempty"`
 	// Problems describes the first objects that are missing or corrupt.
 	Problems []string `json:"problems,omitempty"`
-}
-
-// ErrUnsupported means that a broker ignored a backup request.
-var ErrUnsupported = errors.New("the broker does not support backups")
-
-// NewRequest returns a request. body must be encodable as JSON.
-func NewRequest(op Op, body any) *kmsg.DescribeClusterRequest {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(extension.TagBackup, append([]byte{byte(op)}, encode(body)...))
-	return req
-}
-
-// ParseRequest returns the Op and the body of a request. ok is false if it is no backup request.
-func ParseRequest(req *kmsg.DescribeClusterRequest) (op Op, body []byte, ok bool) {
-	value := extension.Value(&req.UnknownTags, extension.TagBackup)
-	if len(value) == 0 {
-		return 0, nil, false
-	}
-	return Op(value[0]), value[1:], true
-}
-
-// NewResponse returns a successful response. result must be encodable as JSON.
-func NewResponse(result any) *kmsg.DescribeClusterResponse {
-	resp := kmsg.NewPtrDescribeClusterResponse()
-	resp.UnknownTags.Set(extension.TagBackup, encode(result))
-	return resp
-}
-
-// ParseResponse decodes a response into result, or returns its error message.
-func ParseResponse(resp *kmsg.DescribeClusterResponse, result any) error {
-	switch value := extension.Value(&resp.UnknownTags, extension.TagBackup); {
-	case resp.ErrorCode != 0 && resp.ErrorMessage != nil:
-		return errors.New(*resp.ErrorMessage)
-	case resp.ErrorCode != 0:
-		return fmt.Errorf("the backup request failed with error code %d", resp.ErrorCode)
-	case value == nil:
-		return ErrUnsupported
-	default:
-		return json.Unmarshal(value, result)
-	}
-}
-
-func encode(v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic("backupapi: " + err.Error())
-	}
-	return b
 }

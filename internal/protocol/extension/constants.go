@@ -35,7 +35,7 @@ const (
 	TagSuccessors         = 10047
 	TagReplicaVerified    = 10000
 	TagUserGroups         = 10105
-	TagBackup             = 10100
+	TagOperation          = 10100
 	TagRepair             = 10147
 	TagRepairData         = 10148
 	TagStateTopicList     = 10300

@@ -1,16 +1,17 @@
-// Package storeapi defines the requests that repair a cluster's object store (ADR 0083). They are
-// encoded like the requests of package backupapi, and require Alter on the cluster.
+// Package storeapi defines the requests that repair a cluster's object store (ADR 0083). They have
+// the envelope of package operation, and require Alter on the cluster.
 package storeapi
 
 import (
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/extension"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 // The requests. Each concerns the broker that receives it.
 const (
-	OpReplace backupapi.Op = extension.OpStoreReplace // takes a Replace; returns a Replacement
-	OpRebuild backupapi.Op = extension.OpStoreRebuild // takes a Rebuild; returns a Rebuilt
+	OpReplace operation.Op = extension.OpStoreReplace // takes a Replace; returns a Replacement
+	OpRebuild operation.Op = extension.OpStoreRebuild // takes a Rebuild; returns a Rebuilt
 )
 
 // Replace makes the broker's store the cluster's store.

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/encryption"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 const topicsMax = 5
@@ -178,7 +179,7 @@ func (r *run) endTransaction(commit bool) {
 // maybeBeginBackup may request a backup, and does not wait for it.
 func (r *run) maybeBeginBackup() {
 	if r.rand.IntN(2) == 0 {
-		_, err := backupapi.NewRequest(backupapi.OpNow, backupapi.Now{}).RequestWith(r.ctx, r.client.Kafka())
+		_, err := operation.NewRequest(backupapi.OpNow, backupapi.Now{}).RequestWith(r.ctx, r.client.Kafka())
 		r.must("request a backup", err)
 		time.Sleep(time.Duration(r.rand.IntN(20)) * storeDelay) // virtual time
 	}

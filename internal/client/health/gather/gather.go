@@ -21,8 +21,8 @@ import (
 	"github.com/moldau/moldau/internal/client/health"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
-	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 // Config describes a cluster and a user.
@@ -165,7 +165,7 @@ func (g *gatherer) quorum(ctx context.Context) (err error) {
 
 func (g *gatherer) backup(ctx context.Context) error {
 	status, err := g.admin.BackupStatus(ctx)
-	if errors.Is(err, backupapi.ErrUnsupported) || admin.IsUnsupported(err) {
+	if errors.Is(err, operation.ErrUnsupported) || admin.IsUnsupported(err) {
 		return nil
 	}
 	if err == nil {

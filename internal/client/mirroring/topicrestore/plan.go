@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/client/mirroring"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/operation"
 )
 
 // Options describes a restore.
@@ -122,8 +123,8 @@ func (r *Restore) requestPlan(ctx context.Context, request backupapi.PlanRequest
 	return nil
 }
 
-func send(ctx context.Context, to kmsg.Requestor, op backupapi.Op, body, result any) error {
-	resp, err := backupapi.NewRequest(op, body).RequestWith(ctx, to)
+func send(ctx context.Context, to kmsg.Requestor, op operation.Op, body, result any) error {
+	resp, err := operation.NewRequest(op, body).RequestWith(ctx, to)
 	switch {
 	case err != nil:
 		return err
@@ -132,7 +133,7 @@ func send(ctx context.Context, to kmsg.Requestor, op backupapi.Op, body, result 
 	case resp.ErrorCode != 0:
 		return mirroring.Error(resp.ErrorCode, resp.ErrorMessage)
 	}
-	return backupapi.ParseResponse(resp, result)
+	return operation.ParseResponse(resp, result)
 }
 
 // brokerError is the failure of a request that the broker has already retried.

@@ -36,7 +36,7 @@ func accessors(req *kmsg.DescribeClusterRequest, p kmsg.FetchRequestTopicPartiti
 	p.UnknownTags.Set(extension.TagConfirmedFetch, nil)      // want "does not list FetchRequestTopicPartition"
 	_ = extension.Value(&req.UnknownTags, extension.TagTier) // want "does not list DescribeClusterRequest"
 	req.UnknownTags.Each(func(key uint32, value []byte) {
-		_ = key == extension.TagBackup && len(value) == 2
+		_ = key == extension.TagOperation && len(value) == 2
 		_ = low != key // want "missing from"
 		switch key {
 		case TagAlias:

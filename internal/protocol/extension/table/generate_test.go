@@ -30,7 +30,8 @@ var sections = []struct {
 	{Request, "Requests", "Identified by", "Only nodes send these requests, and ApiVersions does not list them."},
 	{MessageTag, "Tagged fields of requests and responses", "Message",
 		"Moldau's tags start at 10000. A number is unique only within one struct. DescribeCluster carries the requests that Kafka has no API for."},
-	{Operation, "Operations", "Tagged field", "The JSON bodies are the named Go types in `internal/protocol` and `broker`."},
+	{Operation, "Operations", "Tagged field", "New operations use `TagOperation`. " +
+		"The JSON bodies are the named Go types in `internal/protocol` and `broker`."},
 	{ResourceType, "Config resource types", "Message", "Kafka's config requests also accept these types of resources."},
 	{RecordTag, "Tagged fields of records", "Record",
 		"Moldau adds no record types to the metadata log or to the coordinators' topics. The permission is that for reading the record. " +

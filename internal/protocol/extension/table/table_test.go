@@ -41,6 +41,11 @@ func messageProblem(r *Row, message string) string {
 		if Find(message) == nil {
 			return "names the unknown tag " + message
 		}
+		// The operations of a mirror carry record batches, which the envelope cannot hold.
+		released := slices.Contains([]string{"0.3.0", "0.4.0", "0.5.0"}, r.Since)
+		if r.Kind == Operation && !released && message != "TagOperation" && message != "TagMirror" {
+			return "is a new operation, so it must use the envelope TagOperation"
+		}
 	case r.IsTag():
 		return tagProblem(r.Number, message)
 	}
@@ -140,7 +145,8 @@ func TestInvalidRowsAreRejected(t *testing.T) {
 	}{
 		{MessageTag, 10400, "DescribeClusterRequest", "TagHealth and New both use 10400 in DescribeClusterRequest"},
 		{RecordTag, 10000, "TopicRecord", "TagKafkaHash and New both use"},
-		{Operation, 48, "TagBackup", "OpStoreReplace and New both use"},
+		{Operation, 48, "TagOperation", "OpStoreReplace and New both use"},
+		{Operation, 7, "TagHealth", "must use the envelope TagOperation"},
 		{MessageTag, 1, "FetchRequest", "New collides with Kafka's tag 1 in FetchRequest"},
 		{MessageTag, 0, "FetchResponse.Topics.Partitions", "New collides with Kafka's tag 0"},
 		{RecordTag, 1, "PartitionRecord", "reserved for Kafka"},
@@ -151,6 +157,7 @@ func TestInvalidRowsAreRejected(t *testing.T) {
 	} {
 		row := *Find("TagDrill")
 		row.Name = "New"
+		row.Since = "0.6.0"
 		row.Kind = c.kind
 		row.Number = c.number
 		row.Messages = []string{c.message}
