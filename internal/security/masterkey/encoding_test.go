@@ -27,3 +27,16 @@ func TestKeyFileInUTF16(t *testing.T) {
 		t.Errorf("got %x, %v", keys, err)
 	}
 }
+
+// A comment ends at a carriage return, and does not hide the key after it.
+func TestKeyFileWithCarriageReturns(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "keys")
+	err := os.WriteFile(path, []byte("# Schl\xfcssel\r"+strings.Repeat("aa", fileKeySize)+"\r"), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	keys, err := keyFile(path).read()
+	if err != nil || len(keys) != 1 || string(keys[0][:]) != strings.Repeat("\xaa", fileKeySize) {
+		t.Errorf("got %x, %v", keys, err)
+	}
+}

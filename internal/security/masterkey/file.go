@@ -80,7 +80,7 @@ func (f keyFile) read() ([]fileKey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f, err)
 	}
-	return f.parse(decoded)
+	return f.parse(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(decoded))
 }
 
 func (f keyFile) parse(text string) (keys []fileKey, err error) {

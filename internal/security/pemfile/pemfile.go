@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/moldau/moldau/internal/codec/textfile"
 )
@@ -37,6 +38,7 @@ func ReadWith(read func(string) ([]byte, error), path string) ([]byte, error) {
 // Blocks returns the valid blocks of a text, and ignores everything between them.
 func Blocks(text []byte) (all []*pem.Block) {
 	begin, end, dashes := []byte("-----BEGIN "), []byte("-----END "), []byte("-----")
+	text = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)))
 	for _, piece := range bytes.Split(text, begin)[1:] {
 		body, rest, _ := bytes.Cut(piece, end)
 		name, _, _ := bytes.Cut(rest, dashes)

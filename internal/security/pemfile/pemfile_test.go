@@ -11,6 +11,7 @@ func TestSavedFiles(t *testing.T) {
 	for name, raw := range map[string]string{
 		"plain":               plain,
 		"Windows":             "\ufeff" + strings.ReplaceAll(plain, "\n", "\r\n"),
+		"old Macs":            strings.ReplaceAll(plain, "\n", "\r"),
 		"UTF-16":              "\xff\xfe" + strings.Join(strings.Split(plain, ""), "\x00") + "\x00",
 		"concatenated":        "\ufeff" + a + "\ufeff" + b,
 		"text between blocks": "subject=Z\xfcrich\n" + a + "\n-----\n" + b,

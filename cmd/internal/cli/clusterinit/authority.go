@@ -50,6 +50,9 @@ func readIssuer(certFile, keyFile, password string) (*issuer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the CA's key: %w; name it with --ca-cert and --ca-key", err)
 	}
+	if len(pemfile.Blocks(key)) == 0 {
+		return nil, fmt.Errorf("%s contains no key in PEM format: %s", keyFile, pemfile.Remedy)
+	}
 	authority, err := secure.ReadEncryptedAuthority(slices.Concat(chain, []byte("\n"), key), password)
 	if err != nil {
 		return nil, fmt.Errorf("%s with %s: %s", certFile, keyFile, strings.ReplaceAll(err.Error(), "ssl.key.password", "--ca-key-password-file"))

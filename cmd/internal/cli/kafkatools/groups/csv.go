@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -57,9 +58,14 @@ func readPlan(path string, groups []string) (map[string]offsets, error) {
 		if indexErr != nil || offsetErr != nil {
 			return nil, fmt.Errorf("%s:%d: the partition %q and the offset %q must be integers that are not negative", path, line, fields[2], fields[3])
 		}
-		if byGroup[fields[0]] == nil {
-			byGroup[fields[0]] = offsets{}
+		group := fields[0]
+		if !slices.Contains(groups, group) { // a group's name can end in a space
+			group = strings.TrimSpace(group)
 		}
-		byGroup[fields[0]][adminclient.Partition{Topic: strings.TrimSpace(fields[1]), Index: int32(index)}] = int64(offset)
+		if byGroup[group] == nil {
+			byGroup[group] = offsets{}
+		}
+		partition := adminclient.Partition{Topic: strings.TrimSpace(fields[1]), Index: int32(index)}
+		byGroup[group][partition] = int64(offset)
 	}
 }
