@@ -30,7 +30,7 @@ var (
 	heavyPackages = map[string]work{
 		"github.com/santhosh-tekuri/jsonschema/v6":     {1_900_000, 23_000}, // compiles the metaschemas; package serde/schema exports its types
 		"github.com/xdg-go/stringprep":                 {150_000, 2_400},    // the tables of SASLprep, for MongoDB's driver
-		"github.com/google/pprof/profile":              {170_000, 1_300},    // regular expressions: 154 kB in 1,167 allocations
+		"github.com/google/pprof/profile":              {170_000, 1_300},    // regexps: 154 kB, 1,167 allocations
 		"github.com/bufbuild/protocompile":             {230_000, 2_100},
 		"google.golang.org/protobuf/reflect/protodesc": {200_000, 1_200},
 		"github.com/moldau/moldau/broker/config":       {220_000, 1_000}, // the table of properties

@@ -73,18 +73,6 @@ func TestJSONInAnotherEncoding(t *testing.T) {
 	}
 }
 
-// A JSON parser would replace the bytes of Latin-1 text.
-func TestJSONThatIsNotUTF8(t *testing.T) {
-	text := []byte("{\"value\":\"Z\xfcrich\"}")
-	unchanged := func(b []byte) ([]byte, error) { return b, nil }
-	for _, p := range []*producer{{inputFormat: "json"}, {encodeValue: unchanged}} {
-		got := p.outgoing(inputLine{1, text, len(text)}, 1<<20, nil)
-		if got.record != nil || got.why != errNotUTF8.Error() {
-			t.Errorf("got %+v", got)
-		}
-	}
-}
-
 // A partial line before a read error does not become a record.
 func TestInputFails(t *testing.T) {
 	broken := io.MultiReader(strings.NewReader("a\nhal"), iotest.ErrReader(errors.New("the disk is gone")))

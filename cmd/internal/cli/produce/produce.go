@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -221,10 +220,6 @@ func (p *producer) outgoing(line inputLine, limit int, headers []kgo.RecordHeade
 		o.why = fmt.Sprintf("has %d bytes, but the maximum request size is %d", line.length, lineLenMax)
 		return o
 	}
-	if p.inputFormat == "json" && !utf8.Valid(line.text) { // the JSON parser would replace the invalid bytes
-		o.why = errNotUTF8.Error()
-		return o
-	}
 	convert := p.record
 	if p.inputFormat == "json" {
 		convert = p.recordFromJSON
@@ -264,8 +259,6 @@ func (p *producer) explain(r *kgo.Record, err error) error {
 	return p.rejections.withReason(err)
 }
 
-var errNotUTF8 = errors.New("is not UTF-8: save the input as UTF-8")
-
 // readsJSON reports whether the input is JSON text. Other input can be binary.
 func (p *producer) readsJSON() bool { return p.encodeValue != nil || p.inputFormat == "json" }
 
@@ -283,11 +276,6 @@ func (p *producer) record(line []byte) (_ *kgo.Record, err error) {
 	}
 	if p.nulls && r.Key != nil && string(r.Key) == p.null {
 		r.Key = nil
-	}
-	invalidKey := p.encodeKey != nil && !utf8.Valid(r.Key)
-	invalidValue := p.encodeValue != nil && !utf8.Valid(r.Value)
-	if invalidKey || invalidValue {
-		return nil, errNotUTF8
 	}
 	if p.encodeValue != nil && r.Value != nil {
 		if r.Value, err = p.encodeValue(r.Value); err != nil {
