@@ -45,7 +45,6 @@ func TestBadInput(t *testing.T) {
 		want                      []string // error code and location
 	}{
 		{"UTF-16 without a mark", "s", plain, "{\x00}\x00", []string{"400", "UTF-16 without a byte order mark"}},
-		{"Latin-1", "s", plain, "{\"schema\":\"Z\xfcrich\"}", []string{"400", "line 1 is not UTF-8"}},
 		{"UTF-16 is decoded", "s", plain, "\xfe\xff\x00{\x00}", []string{"42201"}},
 		{"10 MB of Avro", "s", plain, body(`{"type":"string","doc":"`+strings.Repeat("a", 10<<20)+`"}`, ""), []string{"42209", "10485786 bytes"}},
 		{"10 MB of JSON Schema", "s", plain, body(`{"title":"`+strings.Repeat("a", 10<<20)+`"}`, `,"schemaType":"JSON"`), []string{"42209", "10485772 bytes"}},

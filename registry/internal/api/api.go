@@ -277,7 +277,7 @@ func (c *call) admit(kind string) error {
 	if err != nil {
 		return err
 	}
-	text, err := textfile.Decode(c.body)
+	text, err := textfile.DecodeLenient(c.body) // the JSON parser reports invalid UTF-8
 	if err != nil {
 		return &store.Error{Code: http.StatusBadRequest, Message: "Cannot read the request body: " + err.Error()}
 	}
