@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/sqltest"
 )
 
@@ -32,13 +33,13 @@ func TestEarlierQueriesWarn(t *testing.T) {
 		{"STREAM", "SELECT * FROM events", ""},
 	}
 	c := newCluster(t)
-	c.setLevel(3)
 	s := c.start()
 	s.run(caveatSources)
 	for i, one := range cases {
-		s.run(fmt.Sprintf("CREATE %s old%d AS %s;", one.kind, i, one.query), one.warning)
+		c.storeQuery(command.Rules04, one.kind, fmt.Sprint("old", i), " AS "+one.query+";")
 	}
-	s.run("SET 'ksql.functions.collect_set.limit'='5'; CREATE TABLE limited AS SELECT v, COLLECT_SET(k) FROM events GROUP BY v;")
+	c.storeQuery(command.Rules04, "TABLE", "limited", " AS SELECT v, COLLECT_SET(k) FROM events GROUP BY v;",
+		"ksql.functions.collect_set.limit=5")
 	must(t, s.Stop())
 
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
@@ -47,7 +48,7 @@ func TestEarlierQueriesWarn(t *testing.T) {
 	s.Server, err = sqltest.Start(c.brokers, log)
 	must(t, err)
 	defer func() { must(t, s.Stop()) }()
-	status := s.run("SHOW QUERIES;", "create it again after moldau cluster finalize")
+	status := s.run("SHOW QUERIES;", "create it again", "CTAS_LIMITED_11")
 	for i, one := range cases {
 		id := fmt.Sprintf("C%cAS_OLD%d_%d", one.kind[0], i, i+3)
 		if one.warning == "" {

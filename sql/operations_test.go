@@ -10,7 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/sql/internal/command"
 )
 
 // writeTo writes records to the given partition, whatever their keys are. Each record is a key and a value.
@@ -49,84 +50,59 @@ func TestSlowPartitionIsNotLate(t *testing.T) {
 	s.awaitRows("SELECT MAX(ARRAY_LENGTH(h)) FROM results;", "[0]")
 }
 
-// setLevel makes the cluster report a level.
-func (c *cluster) setLevel(level byte) {
-	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(c.t.Context(), c)
-	must(c.t, err)
-	c.fake.ControlKey(int16(kmsg.ApiVersions), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		c.fake.KeepControl()
-		if r.(*kmsg.ApiVersionsRequest).UnknownTags.Len() == 0 {
-			return nil, nil, false
-		}
-		resp := r.ResponseKind().(*kmsg.ApiVersionsResponse)
-		resp.ApiKeys = versions.ApiKeys
-		resp.UnknownTags.Set(10000, []byte{0, level})
-		return resp, nil, true
-	})
-}
-
-// Until the upgrade is finalized, version 0.3.0 must be able to continue a new query.
-func TestRulesBeforeFinalization(t *testing.T) {
+func TestQueriesOfVersion03(t *testing.T) {
 	c := newCluster(t)
-	c.setLevel(2)
 	s := c.start()
-	s.run(visits+"CREATE TABLE counts"+perSecond+"CREATE TABLE most AS SELECT n, MAX(page) AS page FROM (SELECT page, COUNT(*) AS n FROM visits GROUP BY page) x GROUP BY n;", "has no watermarks")
-	s.rejects("SET 'moldau.sql.repartition.sources'='true'; CREATE TABLE more"+perSecond, "moldau cluster finalize")
+	s.run(visits)
+	c.storeQuery(command.Rules03, "TABLE", "counts", perSecond)
+	c.storeQuery(command.Rules03, "TABLE", "most",
+		" AS SELECT n, MAX(page) AS page FROM (SELECT page, COUNT(*) AS n FROM visits GROUP BY page) x GROUP BY n;")
+	s.run("CREATE OR REPLACE TABLE counts" + perSecond) // keeps its rules
 	c.write("visits", "a", `{"page":"p","ms":1000}`)
 	s.awaitRows("SELECT * FROM most;", `[1,"p"]`)
-	if text := s.run("SHOW QUERIES EXTENDED;"); strings.Contains(text, "Watermarks") || strings.Contains(text, "-values") {
-		t.Errorf("a query has the new rules: %s", text)
-	}
+	s.awaitRows("SELECT n FROM counts;", "[1]")
+	text := s.run("SHOW QUERIES EXTENDED;")
+	lacks(t, text, "Watermarks")
+	lacks(t, text, "-values")
 }
 
 const inexact = "SET 'moldau.sql.exact.results'='false';"
 
-// commandFormats returns one digit for each of the first commands.
-func (c *cluster) commandFormats(n int) (formats string) {
-	consumer, err := kgo.NewClient(kgo.SeedBrokers(c.brokers...), kgo.ConsumeTopics("_moldau-sql-default__commands"))
-	must(c.t, err)
-	defer consumer.Close()
-	for len(formats) < n {
-		for _, r := range consumer.PollRecords(c.t.Context(), 1).Records() {
-			var command struct{ Version int }
-			if json.Unmarshal(r.Value, &command) == nil && command.Version > 0 {
-				formats += fmt.Sprint(command.Version)
-			}
-		}
-	}
-	return formats
-}
-
 func TestReplacedFilterOverATable(t *testing.T) {
 	const (
-		declare = "CREATE TABLE users (name STRING PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='users', VALUE_FORMAT='JSON', PARTITIONS=1); CREATE TABLE adults AS SELECT * FROM users;"
+		users = "CREATE TABLE users (name STRING PRIMARY KEY, age INT) " +
+			"WITH (KAFKA_TOPIC='users', VALUE_FORMAT='JSON', PARTITIONS=1);"
+		declare = users + "CREATE TABLE adults AS SELECT * FROM users;"
 		replace = "CREATE OR REPLACE TABLE adults AS SELECT * FROM users WHERE age >= 18;"
 	)
-	t.Run("level 3", func(t *testing.T) {
+	t.Run("query of version 0.4.0", func(t *testing.T) {
 		c := newCluster(t)
-		c.setLevel(3)
 		s := c.start()
-		s.run(declare)
+		s.run(users)
+		c.storeQuery(command.Rules04, "TABLE", "adults", " AS SELECT * FROM users;")
 		s.rejects(replace, "has not stored the earlier results", "drop ADULTS", "moldau.sql.exact.results")
-		s.rejects("CREATE TABLE sample AS SELECT * FROM users WHERE RANDOM() < 0.5;", "moldau cluster finalize")
 		s.run("SET 'moldau.sql.strict'='true';"+replace, "has not stored the earlier results")
 		s.run(inexact+strings.Replace(replace, "18", "21", 1), "has not stored the earlier results")
-		s.run(inexact+"CREATE TABLE sample AS SELECT * FROM users WHERE RANDOM() < 0.5;", "depends on the clock or on chance")
+		const sample = " AS SELECT * FROM users WHERE RANDOM() < 0.5;"
+		c.storeQuery(command.Rules04, "TABLE", "sample", sample)
+		s.rejects("CREATE OR REPLACE TABLE sample"+sample, "depends on the clock or on chance", "create it again")
 		must(t, s.Stop())
-		c.start().run("SHOW QUERIES;", "users WHERE age") // a statement that was accepted keeps its plan
-		if formats := c.commandFormats(5); formats != "11111" {
-			t.Errorf("version 0.4.0 cannot read commands with the formats %s", formats)
-		}
+		// A statement that was accepted keeps its plan.
+		c.start().run("SHOW QUERIES;", "users WHERE age", "depends on the clock or on chance")
 	})
-	t.Run("level 4", func(t *testing.T) {
+	t.Run("new query", func(t *testing.T) {
 		c := newCluster(t)
 		s := c.start()
 		s.run(declare + "CREATE TABLE copy (name STRING PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='ADULTS', VALUE_FORMAT='JSON');")
 		c.write("users", "ann", `{"age":12}`)
 		s.awaitRows("SELECT name FROM copy;", `["ann"]`)
 		s.run(replace, "does not compute the existing rows of ADULTS again")
-		if formats := c.commandFormats(4); formats != "1211" {
-			t.Errorf("the formats of the commands are %s, but only the new query must stop version 0.4.0", formats)
+		var formats []string
+		for _, stored := range c.commands() {
+			formats = append(formats, fmt.Sprint(stored.Version, "/", stored.Rules))
+		}
+		if got := strings.Join(formats, " "); got != "1/0 2/3 1/0 1/0" {
+			t.Errorf("the commands have the formats and rules %s, unlike those of version 0.5.0", got)
 		}
 		must(t, s.Stop())
 		s = c.start()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/sqltest"
 )
@@ -89,8 +90,8 @@ func TestEqualKeysWithDifferentSchemaIDs(t *testing.T) {
 	s := c.start("ksql.schema.registry.url=" + registry.URL)
 	const counts = " AS SELECT k, COUNT(*) AS n FROM keyed GROUP BY k;"
 	s.run("CREATE STREAM keyed (k STRING KEY, v INT) WITH (KAFKA_TOPIC='keyed', KEY_FORMAT='JSON_SR', VALUE_FORMAT='JSON', PARTITIONS=4); CREATE TABLE whole" + counts)
-	c.setLevel(3)
-	s.run("CREATE TABLE split" + counts)
+	c.storeQuery(command.Rules04, "TABLE", "split", counts)
+	s.run("SHOW QUERIES;", "CTAS_SPLIT_2")
 	for _, title := range []string{"old", "new"} {
 		id, err := schemas.Register(title, format.Schema{Type: "JSON", Text: `{"type":"string","title":"` + title + `"}`})
 		must(t, err)

@@ -26,12 +26,13 @@ import (
 	"github.com/moldau/moldau/internal/service"
 )
 
-// The formats of commands. A server applies no command from the first one whose format it does not know.
+// The formats of commands, named after the releases that introduced them. A server applies no command from the
+// first one whose format it does not know.
 const (
-	version = 1
-	// fifthVersion has the same fields. It stops the servers that would ignore FifthRules, and would then
+	format03 = 1
+	// format05 has the same fields. It stops the servers that would ignore Rules05, and would then
 	// write another state to the topics of the query.
-	fifthVersion = 2
+	format05 = 2
 )
 
 // recordBytesMax is the maximum size of a command. A command can hold a WebAssembly module.
@@ -56,15 +57,18 @@ type Command struct {
 	RequiredVersion string `json:"requiredVersion,omitempty"`
 }
 
-// FourthRules is the value of Command.Rules that allows watermarks and the state of version 0.4.0.
-// Earlier releases ignore the field, so it stays 0 until the upgrade is finalized.
-const FourthRules = 1
-
-// OrderedRules adds exec.Rules.Ordered and Tombstones to FourthRules.
-const OrderedRules = 2
-
-// FifthRules adds plan.Revision05 and exec.Rules.Batches to OrderedRules. New queries have these rules from cluster level 4 on.
-const FifthRules = 3
+// The values of Command.Rules, named after the releases that introduced them. No release has stored the value 1.
+// The files in engine/testdata/stores pin the topics of each value.
+const (
+	// Rules03 is also the value of each command that starts no new query.
+	Rules03 = 0
+	// Rules04 adds watermarks and all other exec.Rules except Batches.
+	Rules04 = 2
+	// Rules05 adds plan.Revision05 and exec.Rules.Batches.
+	Rules05 = 3
+	// NewestRules is the value for new queries.
+	NewestRules = Rules05
+)
 
 // ErrFenced reports that another command took the number first. The command has no effect.
 var ErrFenced = errors.New("another server changed the catalog first")
@@ -82,7 +86,7 @@ func (s *sequence) step(value []byte, apply func(Command) error) bool {
 		return false
 	}
 	err := fmt.Errorf("its format %d requires a newer release", c.Version)
-	if c.Version == version || c.Version == fifthVersion {
+	if c.Version == format03 || c.Version == format05 {
 		err = apply(c)
 	} else if c.RequiredVersion != "" {
 		err = fmt.Errorf("%w: start moldau %s or later", err, c.RequiredVersion)
@@ -175,9 +179,10 @@ func (l *Log) Load(ctx context.Context) error { return l.reader.Load(ctx) }
 // Append writes a command and returns when this server has applied it. After an error other than
 // ErrFenced, the command may still take effect.
 func (l *Log) Append(ctx context.Context, c Command) error {
-	c.Version = version
-	if c.Rules >= FifthRules {
-		c.Version, c.RequiredVersion = fifthVersion, clusterlevel.RequiredVersion(clusterlevel.Version05)
+	c.Version = format03
+	if c.Rules >= Rules05 {
+		c.Version = format05
+		c.RequiredVersion = clusterlevel.RequiredVersion(clusterlevel.Version05)
 	}
 	value, err := json.Marshal(c)
 	if err != nil {

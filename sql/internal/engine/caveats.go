@@ -13,7 +13,7 @@ import (
 )
 
 // createAgain is the remedy for the defects of plan.Revision04, which a query's stored state prevents fixing.
-const createAgain = "drop or terminate the query, and create it again after moldau cluster finalize"
+const createAgain = "drop or terminate the query, and create it again"
 
 // caveats returns the reasons why a query can give wrong results or exhaust a server, each with its remedy. They
 // follow from the plan, so they do not depend on the records that a server has seen.

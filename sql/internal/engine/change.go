@@ -56,15 +56,15 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 		return c, status, errorf(Unavailable, "cannot read the command topic: %w", err)
 	}
 	st := e.state.Load()
-	if err := s.chooseRules(ctx, st, stmt.AST, settings); err != nil {
+	if err := s.chooseRules(st, stmt.AST, settings); err != nil {
 		return c, status, err
 	}
-	rules, err := e.newRules(ctx, stmt.AST)
-	if err != nil {
-		return c, status, err
-	}
-	if c, err = st.plan(settings, world{ctx, e}, rules, stmt); err != nil || c.NoOp {
-		return c, status, e.conceal(ctx, st, err, func(st *state) error { _, err := st.plan(settings, world{ctx, e}, rules, stmt); return err })
+	c, err = st.plan(settings, world{ctx, e}, command.NewestRules, stmt)
+	if err != nil || c.NoOp {
+		return c, status, e.conceal(ctx, st, err, func(st *state) error {
+			_, err := st.plan(settings, world{ctx, e}, command.NewestRules, stmt)
+			return err
+		})
 	}
 	s.audit(ctx, c.Action+" "+c.Entity+" "+c.Name)
 	if err := e.authorizeChange(ctx, st, c); err != nil {
@@ -77,10 +77,10 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	var warnings []string
 	if c.Query != nil {
 		running := st.queries[c.Query.ID]
-		if running == nil {
-			cmd.Rules = rules
+		if running == nil { // a query that is replaced keeps its rules and its revision
+			cmd.Rules = command.NewestRules
 		}
-		warnings, err = checkQuery(c.Query, running, rules, settings)
+		warnings, err = checkQuery(c.Query, running, settings)
 		if err != nil {
 			return c, status, err
 		}

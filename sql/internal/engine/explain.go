@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
+	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
@@ -206,14 +207,9 @@ func (s *Session) explain(ctx context.Context, stmt *ast.Explain, text string) (
 
 // planOnly returns the query of a statement without executing the statement.
 func (s *Session) planOnly(ctx context.Context, st *state, stmt ast.Statement) (*plan.Query, error) {
-	rules, err := s.e.newRules(ctx, stmt)
-	if err != nil {
-		return nil, err
-	}
-	env := st.env(s.settings(), world{ctx, s.e}, rules)
+	env := st.env(s.settings(), world{ctx, s.e}, command.NewestRules)
 	switch stmt := stmt.(type) {
 	case *ast.Query:
-		env.Revision = plan.Newest
 		return plan.Select(env, stmt)
 	case *ast.CreateAs, *ast.InsertInto:
 		c, err := plan.Statement(env, stmt, ast.Format(stmt))

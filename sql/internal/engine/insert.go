@@ -39,7 +39,7 @@ func (e *Engine) authorizeInsert(ctx context.Context, s *catalog.Source) error {
 func (s *Session) insertValues(ctx context.Context, stmt *ast.InsertValues) error {
 	e := s.e
 	r, err := withState(ctx, e, func(st *state) (*plan.Row, error) {
-		return plan.Values(st.env(s.settings(), world{ctx, e}, command.FifthRules), stmt)
+		return plan.Values(st.env(s.settings(), world{ctx, e}, command.NewestRules), stmt)
 	})
 	if err != nil {
 		return err

@@ -83,14 +83,14 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	var err error
 	if q.plan, err = withState(ctx, e, func(st *state) (*plan.Query, error) {
 		q.state = st
-		return plan.Select(st.env(q.settings, world{ctx, e}, command.FifthRules), node)
+		return plan.Select(st.env(q.settings, world{ctx, e}, command.NewestRules), node)
 	}); err != nil {
 		return nil, err
 	}
 	if err := e.require(ctx, opRead, q.topics()...); err != nil {
 		return nil, err
 	}
-	err = checkHazard(q.plan, cmp.Or(q.plan.Hazard, historyHazard(q.plan, rulesOf(command.FifthRules, q.settings))))
+	err = checkHazard(q.plan, cmp.Or(q.plan.Hazard, historyHazard(q.plan, rulesOf(command.NewestRules, q.settings))))
 	if err != nil {
 		return nil, err
 	}
@@ -216,7 +216,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	e := q.e
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	env := exec.Env{App: "transient", Registry: format.Remote(e.life, e.schemas), Rules: rulesOf(command.FifthRules, q.settings), OnProblem: func(p exec.Problem) {
+	env := exec.Env{App: "transient", Registry: format.Remote(e.life, e.schemas), Rules: rulesOf(command.NewestRules, q.settings), OnProblem: func(p exec.Problem) {
 		if ctx.Err() == nil { // the record may follow the last row of a LIMIT
 			q.warner.add(p)
 		}

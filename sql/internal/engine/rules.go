@@ -1,13 +1,11 @@
 package engine
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/command"
@@ -21,51 +19,27 @@ import (
 
 // rulesOf returns the rules of a query for a value of command.Command.Rules.
 func rulesOf(version int, settings setting.Values) exec.Rules {
-	if version < command.FourthRules {
+	if version == command.Rules03 {
 		return exec.Rules{}
 	}
 	watermarks := settings.Bool(setting.Watermarks) && !settings.Bool(setting.Strict)
 	return exec.Rules{
-		Watermarks: watermarks, Ordered: watermarks && version >= command.OrderedRules, IdleMs: max(1, settings.Number(setting.PartitionIdle)), Multisets: true, Origins: true,
-		Tombstones: version >= command.OrderedRules, Batches: watermarks && version >= command.FifthRules,
+		Watermarks: watermarks, Ordered: watermarks, IdleMs: max(1, settings.Number(setting.PartitionIdle)),
+		Multisets: true, Origins: true, Tombstones: true, Batches: watermarks && version >= command.Rules05,
 	}
 }
 
 // revisionOf returns the revision of the planner for a value of command.Command.Rules.
 func revisionOf(version int) plan.Revision {
-	if version >= command.FifthRules {
+	if version >= command.Rules05 {
 		return plan.Revision05
 	}
 	return plan.Revision04
 }
 
-// newRules returns the version of the rules for the persistent query that a statement may create. Until the
-// upgrade of the cluster is finalized, the previous release must be able to continue the query.
-func (e *Engine) newRules(ctx context.Context, stmt ast.Statement) (version int, err error) {
-	switch stmt := stmt.(type) {
-	case *ast.CreateAs, *ast.InsertInto:
-	case *ast.CreateSource:
-		if !stmt.Source {
-			return 0, nil
-		}
-	default:
-		return 0, nil
-	}
-	level, err := clusterlevel.Read(ctx, e.client)
-	switch {
-	case err != nil:
-		return 0, errorf(Unavailable, "%w", err)
-	case level.Allows(clusterlevel.Version05):
-		return command.FifthRules, nil
-	case level.Allows(clusterlevel.Version04):
-		return command.OrderedRules, nil
-	}
-	return 0, nil
-}
-
 // checkQuery returns the warnings or the error for a statement that starts a persistent query. running is the
-// query that it replaces, or nil. A new query gets the given version of the rules.
-func checkQuery(q *plan.Query, running *deployment, version int, settings setting.Values) (warnings []string, err error) {
+// query that it replaces, or nil.
+func checkQuery(q *plan.Query, running *deployment, settings setting.Values) (warnings []string, err error) {
 	err = checkHazard(q, q.Hazard)
 	if err != nil {
 		return nil, err
@@ -73,21 +47,12 @@ func checkQuery(q *plan.Query, running *deployment, version int, settings settin
 	if running != nil {
 		return caveats(q, running.rules), nil
 	}
-	rules := rulesOf(version, settings)
-	warnings = caveats(q, rules)
-	switch {
-	case version >= command.OrderedRules:
-		return warnings, checkHazard(q, historyHazard(q, rules))
-	case settings.Bool(setting.Repartition):
-		return nil, sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
-	case rulesOf(command.OrderedRules, settings).Watermarks && usesTime(q):
-		warnings = append(warnings, "the query has no watermarks, because the upgrade of the cluster is not finalized: after a backlog, records can be late")
-	}
-	return warnings, nil
+	rules := rulesOf(command.NewestRules, settings)
+	return caveats(q, rules), checkHazard(q, historyHazard(q, rules))
 }
 
-// checkHazard rejects a new statement whose results could be wrong, given the reason or nil. ksqlDB and version
-// 0.4.0 accept such statements, so the user can choose a warning instead. See caveats.
+// checkHazard rejects a new statement whose results could be wrong, given the reason or nil. ksqlDB accepts
+// such statements, so the user can choose a warning instead. See caveats.
 func checkHazard(q *plan.Query, hazard *sqlerr.Error) error {
 	if hazard == nil || q.Inexact || q.Strict {
 		return nil

@@ -1,12 +1,8 @@
 package engine
 
 import (
-	"context"
-
-	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
-	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )
@@ -23,10 +19,8 @@ func (s *Session) Standard() bool {
 	return s.settings().Standard()
 }
 
-// chooseRules sets the rules in the settings that a statement stores. A query that is replaced keeps its
-// rules. Until the upgrade is finalized, a new query cannot have the standard rules, because version 0.3.0
-// would continue it by ksqlDB's.
-func (s *Session) chooseRules(ctx context.Context, st *state, stmt ast.Statement, settings setting.Values) error {
+// chooseRules sets the rules in the settings that a statement stores. A query that is replaced keeps its rules.
+func (s *Session) chooseRules(st *state, stmt ast.Statement, settings setting.Values) error {
 	requested := s.e.settings.With(s.overrides)[setting.Rules] != ""
 	switch stmt := stmt.(type) {
 	case *ast.InsertInto:
@@ -42,23 +36,8 @@ func (s *Session) chooseRules(ctx context.Context, st *state, stmt ast.Statement
 		for _, name := range []string{setting.Rules, setting.PushDown, setting.ExactIntegers, setting.VaryingKeys} {
 			settings[name] = old[name]
 		}
-		return nil
 	default:
 		delete(settings, setting.Rules)
 	}
-	if !settings.Standard() {
-		return nil
-	}
-	level, err := clusterlevel.Read(ctx, s.e.client)
-	switch {
-	case err != nil:
-		return errorf(Unavailable, "%w", err)
-	case level.Allows(clusterlevel.Version04):
-		return nil
-	case requested:
-		return sqlerr.New(sqlerr.Property, nil, "a persistent query with the standard rules needs a finalized upgrade").Suggest("run moldau cluster finalize")
-	}
-	delete(settings, setting.Rules)
-	s.warnings = append(s.warnings, entity.Warning{Message: "the query has ksqlDB's rules, because the upgrade of the cluster is not finalized"})
 	return nil
 }

@@ -132,6 +132,9 @@ func (c change) status(number int64) entity.CurrentStatus {
 
 // after returns the state after a command. prefix starts the application IDs.
 func (s *state) after(cmd command.Command, prefix string) (*state, error) {
+	if !slices.Contains([]int{command.Rules03, command.Rules04, command.Rules05}, cmd.Rules) {
+		return nil, fmt.Errorf("its rules %d are unknown", cmd.Rules)
+	}
 	stmt, err := parser.Parse(cmd.Statement, parser.Options{})
 	if err != nil {
 		return nil, err

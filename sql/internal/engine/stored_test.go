@@ -39,6 +39,7 @@ const (
 //
 // The flag -rewrite only completes a query that has no result yet. A changed plan needs new rules and a new file.
 func TestStoredQueries(t *testing.T) {
+	pinned := map[int]bool{}
 	datadriven.Walk(t, "testdata/stores", func(t *testing.T, path string) {
 		var sources storedCommands
 		var records string
@@ -48,6 +49,7 @@ func TestStoredQueries(t *testing.T) {
 				sources = storedCommands{state: newState()}
 				d.ScanArgs(t, "rules", &sources.rules)
 				sources = sources.apply(t, d.Input)
+				pinned[sources.rules] = true
 			case "records":
 				records = d.Input
 			case "query":
@@ -64,6 +66,18 @@ func TestStoredQueries(t *testing.T) {
 			return ""
 		})
 	})
+	if !pinned[command.NewestRules] {
+		t.Errorf("no file in testdata/stores has rules=%d", command.NewestRules)
+	}
+}
+
+func TestUnknownRulesAreNotPlanned(t *testing.T) {
+	for _, rules := range []int{1, command.NewestRules + 1} {
+		_, err := newState().after(command.Command{Statement: "CREATE TYPE id AS INT;", Rules: rules}, "")
+		if err == nil || !strings.Contains(err.Error(), "are unknown") {
+			t.Errorf("rules %d: got the error %v", rules, err)
+		}
+	}
 }
 
 // storedCommands is a command topic, as a release with the given rules and settings wrote it.

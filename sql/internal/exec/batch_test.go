@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/streams/streamstest"
 )
 
-// newBatchSession returns a session with the rules and the default settings of cluster level 4.
+// newBatchSession returns a session with the rules and the default settings of a new query.
 func newBatchSession(t *testing.T, options ...streamstest.Option) *session {
 	s := newSession(t, options...)
 	s.env.Revision, s.merges = plan.Newest, true

@@ -27,7 +27,7 @@ type Env struct {
 }
 
 // Revision selects the version of the planner. The stores and topics of a persistent query depend on it, so
-// the plans of a released revision must not change.
+// the plans of a released revision must not change. TestStoredQueries in package engine checks that.
 type Revision uint8
 
 // The revisions, named after the versions 0.4.0 and 0.5.0.

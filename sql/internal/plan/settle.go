@@ -256,7 +256,7 @@ func (p *planner) checkVarying(at ast.Node, q *Query) {
 	}
 	remedy := "compute it in a subquery, and compare that column"
 	if p.Revision < Revision05 {
-		remedy = "run moldau cluster finalize, and create the query again"
+		remedy = "drop or terminate the query, and create it again"
 	}
 	q.Hazard = sqlerr.New(sqlerr.Unsupported, at, "%s depends on the clock or on chance, so it has another value when a row of a table is read again, updated or deleted", list[i].Text).
 		Suggest("%s", remedy)

@@ -114,7 +114,9 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 		on(Watermarks, "Whether windows and joins wait for all partitions, so that a backlog makes no record late. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
 		{Name: PartitionIdle, Kind: service.Millis, Default: "30000", Doc: "How long a partition that was read to its end must stay silent before watermarks stop waiting for it. Its later records may be late."},
 		{Name: Repartition, Kind: service.Bool, Default: "false", Doc: "Whether a query assumes nothing about the partitions of its sources' keys. Use it for topics that have gained partitions or come from another partitioner. In a table, the update with the latest timestamp then wins."},
-		on(VaryingKeys, "Whether a query repartitions a source in which equal keys can have different bytes. Use false if all producers encode each key in the same way. It has no effect before cluster level 4. A persistent query keeps the value that it was created with."),
+		on(VaryingKeys, "Whether a query repartitions a source in which equal keys can have different bytes. "+
+			"Use false if all producers encode each key in the same way. "+
+			"A persistent query keeps the value that it was created with."),
 		{Name: InlineWarnings, Kind: service.Bool, Default: "false", Doc: "Whether the REST API sends each warning of a query as an element of the result. ksqlDB's clients do not accept such elements."},
 		{Name: Threads, Kind: service.Number, Default: "0", Doc: "Maximum number of cores that a persistent query uses on each server. 0 means all cores, up to 8."},
 		{Name: "moldau.sql.window.idle.ms", Kind: service.Millis, Default: "0", Doc: "Time without input after which windows close by the wall clock. With 0, only newer records close windows."},
