@@ -103,6 +103,7 @@ func run(ctx context.Context, h *service.Host) error {
 	for _, c := range clusters {
 		h.Metrics.MustRegister(watch.NewCollector(c.Name, c.Watch))
 		c.Watch.ShareMemory(len(clusters))
+		all.Go(func() { requireLevel(ctx, h, c.Client) })
 		all.Go(func() { c.Watch.Run(ctx) })
 		all.Go(func() { c.Usage.Run(ctx, len(clusters)) })
 	}
@@ -130,6 +131,16 @@ func run(ctx context.Context, h *service.Host) error {
 	mux.Handle("/", web.Handler(h.Settings.Text("moldau.console.url")))
 	h.Ready()
 	return h.Serve(ctx, mux)
+}
+
+// requireLevel checks the level of a cluster as soon as it is reachable. The console must also start without
+// the cluster, and changes nothing by itself.
+func requireLevel(ctx context.Context, h *service.Host, client *kgo.Client) {
+	for h.RequireLevel(ctx, client) != nil {
+		if !h.Clock.Sleep(time.Second, ctx.Done()) {
+			return
+		}
+	}
 }
 
 // newSignIn returns the sign-in handler, or nil if users do not sign in.

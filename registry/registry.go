@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/internal/service"
@@ -148,9 +149,18 @@ func run(ctx context.Context, h *service.Host) error {
 
 // prepareTopic connects to the cluster and prepares the topic. It retries until limit has passed.
 func prepareTopic(ctx context.Context, h *service.Host, j *journal, limit time.Duration) (clusterID string, err error) {
+	client, err := h.Client()
+	if err != nil {
+		return "", err
+	}
+	defer h.CloseClient(client)
 	began := h.Clock.Mono()
 	for {
-		info, err := j.reader.Prepare(ctx)
+		var info statetopic.Info
+		err := h.RequireLevel(ctx, client)
+		if err == nil {
+			info, err = j.reader.Prepare(ctx)
+		}
 		if err == nil || ctx.Err() != nil {
 			return info.ClusterID, err
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/timeout"
-	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/rest/internal/metadata"
 )
@@ -21,7 +20,7 @@ const (
 	failuresMax = 3
 )
 
-// clusterWatch keeps the cluster ID, the cluster level and the readiness up to date. The ID changes if the brokers' address
+// clusterWatch keeps the cluster ID and the readiness up to date. The ID changes if the brokers' address
 // moves to a restored cluster or a mirror.
 type clusterWatch struct {
 	host *service.Host
@@ -29,8 +28,6 @@ type clusterWatch struct {
 	client *kgo.Client
 	known  chan struct{} // closed when the first check has succeeded
 	latest atomic.Pointer[string]
-	// atLevel4 is also true for a cluster that has no levels.
-	atLevel4 atomic.Bool
 }
 
 func newClusterWatch(h *service.Host) (*clusterWatch, error) {
@@ -69,13 +66,10 @@ func (c *clusterWatch) check(ctx context.Context) error {
 		return errors.New("the broker reports no cluster ID")
 	}
 	previous := c.latest.Load()
-	// A level never falls, but a broker can still report the old one. Keys would then move back and forth.
-	if !c.atLevel4.Load() || *previous != *resp.ClusterID {
-		state, err := clusterlevel.Read(ctx, c.client)
-		if err != nil {
+	if previous == nil || *previous != *resp.ClusterID {
+		if err := c.host.RequireLevel(ctx, c.client); err != nil {
 			return err
 		}
-		c.atLevel4.Store(state.Allows(clusterlevel.Version05))
 	}
 	c.latest.Store(resp.ClusterID)
 	if previous == nil {

@@ -80,11 +80,7 @@ func newRoutes(h *service.Host, cluster *clusterWatch, consumers *consumer.Manag
 		Clock: h.Clock, Compressor: compressor, Written: counters.produced, Failed: counters.failed,
 		RecordBytesMax: int(s.Number("producer.max.request.size")), DeliveryTimeout: s.Millis("producer.delivery.timeout.ms"),
 	})
-	normalize := s.Bool("moldau.rest.json.keys.normalize")
-	encoder := &formats.Encoder{
-		NormalizeKeys: func() bool { return normalize && cluster.atLevel4.Load() },
-		CheckDecimals: s.Bool("moldau.rest.decimal.check"),
-	}
+	encoder := &formats.Encoder{NormalizeKeys: s.Bool("moldau.rest.json.keys.normalize")}
 	v2 := &apiv2.API{
 		Producer: writer, Registry: registry, Encoder: encoder, Consumers: consumers, Peers: others, Entropy: h.Entropy, PollBytesMax: s.Number("consumer.request.max.bytes"),
 		Defaults: consumer.Options{

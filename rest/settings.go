@@ -47,8 +47,9 @@ func settings() []service.Setting {
 		{Name: "value.subject.name.strategy", Default: strategies[0], OneOf: strategies, Doc: "Default subject name strategy for values."},
 		{Name: serde.IgnoreRulesProperty, Kind: service.Bool, Default: "false", Doc: "Whether to write with schemas whose data contract rules Moldau cannot run. Conditions are then not checked, and fields that a rule encrypts are written in plaintext."},
 		{Name: "moldau.rest.subject.check", Kind: service.Bool, Default: "true", Doc: "Whether a schema ID in a produce request must be registered under the record's subject."},
-		{Name: "moldau.rest.decimal.check", Kind: service.Bool, Default: "true", Doc: "Whether to reject an Avro decimal that has more digits than its precision."},
-		{Name: "moldau.rest.json.keys.normalize", Kind: service.Bool, Default: "true", Doc: "Whether equal JSON keys get equal bytes, as in Confluent's proxy. On a Moldau cluster, this starts with cluster level 4. With false, keys keep their escapes and digits, as in version 0.4."},
+		{Name: "moldau.rest.json.keys.normalize", Kind: service.Bool, Default: "true",
+			Doc: "Whether equal JSON keys get equal bytes, as in Confluent's proxy. " +
+				"With false, keys keep their escapes and digits, as in version 0.4."},
 
 		{Name: "producer.compression.type", Default: "none", OneOf: []string{"none", "gzip", "snappy", "lz4", "zstd"}, Doc: "Compression of the batches."},
 		{Name: "producer.max.request.size", Kind: service.Number, Default: "1048576", Doc: "Maximum size of a record in bytes."},
@@ -74,6 +75,8 @@ func settings() []service.Setting {
 		{Name: "moldau.rest.consumers.per.user.max", Kind: service.Number, Default: "200", Doc: "Maximum number of consumer instances of an authenticated user."},
 
 		{Name: "kafka.rest.resource.extension.class", Kind: service.Unsupported, Doc: "Java classes cannot be loaded; with authentication.method, the proxy acts as its callers"},
+		{Name: "moldau.rest.decimal.check", Kind: service.Unsupported, OneOf: []string{"true"},
+			Doc: "an Avro decimal must fit its precision; correct the producers or the schema, and remove the setting"},
 		{Name: "rate.limit.enable", Kind: service.Unsupported, OneOf: []string{"false"}, Doc: "use the cluster's quotas"},
 		{Name: "api.v3.produce.rate.limit.enabled", Kind: service.Unsupported, OneOf: []string{"false"}, Doc: "use the cluster's quotas"},
 	}

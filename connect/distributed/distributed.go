@@ -253,11 +253,14 @@ func recordCounter(h *service.Host) func(id worker.TaskID, records int) {
 	return func(id worker.TaskID, records int) { moved.WithLabelValues(id.Connector).Add(float64(records)) }
 }
 
-// Reach waits until the cluster is reachable and returns the cluster ID.
+// Reach waits until the cluster is reachable, checks its level, and returns the cluster ID.
 func Reach(ctx context.Context, h *service.Host, client *kgo.Client) (string, error) {
 	for {
 		req := kmsg.NewPtrMetadataRequest()
 		resp, err := req.RequestWith(ctx, client)
+		if err == nil {
+			err = h.RequireLevel(ctx, client)
+		}
 		if err == nil {
 			if resp.ClusterID == nil {
 				return "", nil

@@ -18,8 +18,9 @@
 //  1. Create a top-level directory with a function that returns a Definition. It holds the name, a
 //     one-line description, the port of the system that the service replaces, the settings, and
 //     Run.
-//  2. In Run, create Kafka clients with Host.Client and call Host.Ready when the service can handle
-//     requests. Pass the routes to Host.Serve, which returns when ctx is canceled. TestToy shows a
+//  2. In Run, create Kafka clients with Host.Client. Call Host.RequireLevel before the first change
+//     to the cluster, and Host.Ready when the service can handle requests.
+//     Pass the routes to Host.Serve, which returns when ctx is canceled. TestToy shows a
 //     complete service.
 //  3. Add the Definition to the binary's list of services. That provides `moldau NAME` and `moldau
 //     start --with NAME`.

@@ -49,6 +49,7 @@ type Host struct {
 	firstReady chan struct{}      // closed by once
 	startMs    int64
 	counters   *counters
+	fail       context.CancelCauseFunc // cancels the context of Definition.Run
 }
 
 // Run runs a service until ctx is canceled. The HTTP server starts immediately. Until the service

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 // reloadBackoff is the delay before a service runs again. It gives all brokers time to learn of the new topic.
@@ -40,7 +41,13 @@ func (h *Host) runOnce(ctx context.Context, reloading bool) error {
 	run.Reloading = reloading
 	run.Metrics, run.clients = collectors, &clients{security: h.clients.security}
 	defer run.clients.close(h.Clock)
-	return h.def.Run(ctx, &run)
+	ctx, run.fail = context.WithCancelCause(ctx)
+	defer run.fail(nil)
+	err := h.def.Run(ctx, &run)
+	if cause := context.Cause(ctx); errors.Is(cause, clusterlevel.ErrTooOld) {
+		return cause
+	}
+	return err
 }
 
 // scopedRegisterer is a Registerer that remembers its collectors.

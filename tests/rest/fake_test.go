@@ -141,14 +141,14 @@ func TestAddressMovesToAClusterWithoutTopicIDs(t *testing.T) {
 	}
 }
 
-func TestKeysAreNormalizedFromLevel4(t *testing.T) {
+func TestKeysAreNormalized(t *testing.T) {
 	t.Parallel()
 	const key, normal = `"\u0061"`, `"a"`
 	for _, test := range []struct {
 		level     byte // 0 for Apache Kafka
 		normalize bool
 		want      string
-	}{{0, true, normal}, {3, true, key}, {4, true, normal}, {4, false, key}} {
+	}{{0, true, normal}, {0, false, key}, {4, true, normal}, {4, false, key}} {
 		cluster, brokers := startFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
 		versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), kafkaClient(t, brokers))
 		must(t, err)

@@ -80,8 +80,6 @@ func TestFormats(t *testing.T) {
 		c.expect("POST /topics/prices", price(`"12.34"`), 422, "42203", "decimal(9,2)")
 		c.expect("POST /topics/prices", price("12.34"), 200, `"offset":0`)
 		c.expect("POST /topics/prices", price(`"\u0004\u00d2"`), 200, `"offset":1`)
-		lenient := startProxy(t, n.Kafka, "schema.registry.url="+registry.URL, "moldau.rest.decimal.check=false").in("avro")
-		lenient.expect("POST /topics/prices", price(`"12.34"`), 200, `"offset":2`)
 	})
 	c.in("avro").run("schemas", func(_ *testing.T, c client) {
 		c.createTopic("typed", 1)

@@ -75,7 +75,7 @@ func New(h *service.Host) (*Engine, error) {
 
 // Run runs the instance until ctx is canceled. It calls serve when it has read the shared state.
 func (e *Engine) Run(ctx context.Context, serve func(context.Context) error) error {
-	if err := e.untilDone(ctx, "cannot open the topic "+Name, e.store.Prepare); err != nil {
+	if err := e.untilDone(ctx, "cannot open the topic "+Name, e.prepare); err != nil {
 		return err
 	}
 	var all sync.WaitGroup
@@ -94,6 +94,13 @@ func (e *Engine) Run(ctx context.Context, serve func(context.Context) error) err
 		return context.Cause(running)
 	}
 	return err
+}
+
+func (e *Engine) prepare(ctx context.Context) error {
+	if err := e.host.RequireLevel(ctx, e.admin.Kafka()); err != nil {
+		return err
+	}
+	return e.store.Prepare(ctx)
 }
 
 // untilDone repeats a step of the start until it succeeds, and reports its error as the readiness.

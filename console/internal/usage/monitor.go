@@ -24,7 +24,7 @@ const (
 	// pollTimeout limits how long one broker delays the others' samples.
 	pollTimeout = 3 * time.Second
 	// unsupportedPause is the time between two requests to a broker that has no counters or denies them. A
-	// broker of 0.4.0 responds with its expensive report, and a denial is an entry in the audit log.
+	// denial is an entry in the audit log.
 	unsupportedPause = time.Minute
 	// rowsMax limits the rows of all clusters. A row takes up to about a kilobyte.
 	rowsMax = 24_000
@@ -84,10 +84,7 @@ func (m *Monitor) poll(ctx context.Context, nodes []watch.Node) []healthapi.Node
 
 func (m *Monitor) request(ctx context.Context, id int32, report *healthapi.Node) error {
 	err := healthclient.Send(ctx, m.client.Broker(int(id)), healthapi.Request{Op: healthapi.OpReport, UsageOnly: true}, report)
-	switch {
-	case err == nil && report.Usage == nil:
-		return healthapi.ErrUnsupported
-	case err != nil && !errors.Is(err, healthapi.ErrUnsupported): // the broker may have a new address
+	if err != nil && !errors.Is(err, healthapi.ErrUnsupported) { // the broker may have a new address
 		refresh := kmsg.NewPtrMetadataRequest()
 		refresh.Topics = []kmsg.MetadataRequestTopic{}
 		_, refreshErr := refresh.RequestWith(ctx, m.client)

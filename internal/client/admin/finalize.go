@@ -16,7 +16,8 @@ import (
 
 // FinalizeOptions controls Finalize.
 type FinalizeOptions struct {
-	// Level is the target. 0 selects the newest level that this binary or the broker supports.
+	// Level is the target. 0 selects the newest level that this binary or the broker supports. For a cluster
+	// below the level of version 0.5.0, it selects that level.
 	Level int16
 	// DryRun checks that all nodes support the level, and changes nothing.
 	DryRun bool
@@ -45,7 +46,11 @@ func (c *Client) Finalize(ctx context.Context, opts FinalizeOptions) (Finalizati
 	if state.Level == nil {
 		return Finalization{}, errors.New("the broker reports no cluster level: it runs Apache Kafka or Moldau 0.1.0")
 	}
-	target := cmp.Or(opts.Level, max(state.Supported, clusterlevel.Newest))
+	newest := int16(clusterlevel.Newest)
+	if !state.Allows(clusterlevel.Version05) { // no broker of this version serves clients at such a level
+		newest = clusterlevel.Version05
+	}
+	target := cmp.Or(opts.Level, max(state.Supported, newest))
 	done := Finalization{Previous: *state.Level, Level: max(target, *state.Level), DryRun: opts.DryRun}
 	if state.Allows(target) {
 		return done, nil

@@ -67,10 +67,10 @@ func (c *Client) InternalTopics(ctx context.Context) (InternalTopics, error) {
 	for _, name := range stateapi.List(resp) {
 		t.declared[name] = true
 	}
-	cluster, err := clusterlevel.Read(ctx, c.raw)
+	cluster, err := clusterlevel.Require(ctx, c.raw)
 	if err != nil {
 		return t, fmt.Errorf("list the topics of services: %w", RequestError(err, ""))
 	}
-	t.complete = cluster.Level != nil && cluster.Allows(clusterlevel.Version04)
+	t.complete = cluster.Level != nil
 	return t, nil
 }

@@ -34,7 +34,8 @@ func (c *Client) GroupsWarning(ctx context.Context) (string, error) {
 	if assigned || err != nil {
 		return "", err
 	}
-	return "the brokers do not report that they assign user groups, so ACLs for groups may have no effect there: Moldau needs cluster level 3 and " + usergroups.ClaimProperty, nil
+	return "the brokers do not report that they assign user groups, so ACLs for groups may have no effect there: " +
+		"Moldau needs " + usergroups.ClaimProperty, nil
 }
 
 // LosesGroupDenials reports whether the rules have a denial for a user group that any broker of the

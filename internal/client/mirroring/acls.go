@@ -16,7 +16,6 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
-	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 // ACLCopier makes the target's ACLs follow the source's.
@@ -71,7 +70,8 @@ func (a *ACLCopier) copy(ctx context.Context, scope *ACLScope, source []rule) (A
 		return ACLPlan{}, scope.err
 	}
 	if err == nil {
-		err = a.compareGroups(ctx, scope, toACLs(source))
+		from, to := a.Source.administrator(), a.Target.administrator()
+		scope.losesDenials, err = admin.LosesGroupDenials(ctx, from, to, toACLs(source))
 	}
 	isCurrent := !a.loaded
 	if err == nil && !a.loaded {
@@ -114,20 +114,6 @@ func (a *ACLCopier) copy(ctx context.Context, scope *ACLScope, source []rule) (A
 		err = a.store(ctx, without(a.created, forgotten))
 	}
 	return plan, err
-}
-
-// compareGroups notes in scope what the target would do with the source's ACLs for user groups.
-func (a *ACLCopier) compareGroups(ctx context.Context, scope *ACLScope, source []acl.Rule) error {
-	if !slices.ContainsFunc(source, acl.Rule.ForGroup) {
-		return nil
-	}
-	target, err := clusterlevel.Read(ctx, a.Target.Client)
-	if err != nil {
-		return err
-	}
-	scope.rejectsGroups = !target.Allows(clusterlevel.Version04)
-	scope.losesDenials, err = admin.LosesGroupDenials(ctx, a.Source.administrator(), a.Target.administrator(), source)
-	return err
 }
 
 func (a *ACLCopier) log(message string, rules []rule) {

@@ -18,8 +18,7 @@ func isClosing(r rule) bool { return r.Principal == closingPrincipal }
 // and would have none in the target. own lists the target's ACLs that the mirror has not created.
 func (s *ACLScope) addClosing(wanted, source, target, own []rule, guard lockoutGuard) []rule {
 	arriving := slices.DeleteFunc(slices.Clone(wanted), func(r rule) bool {
-		isWithheld := (s.rejectsGroups && acl.Rule(r).ForGroup()) || guard.deniesAdministrator(r)
-		return !s.copies(r) || (isWithheld && !has(target, r))
+		return !s.copies(r) || (guard.deniesAdministrator(r) && !has(target, r))
 	})
 	present := slices.Concat(arriving, own)
 	for _, r := range without(source, arriving) {

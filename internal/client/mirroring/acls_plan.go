@@ -53,9 +53,8 @@ type ACLScope struct {
 	// that may still exist, but that the caller may not describe in the target.
 	related, hidden []string
 
-	losesDenials  bool // the target would ignore the denials for user groups that the source enforces
-	mayBeOpen     bool // the target may allow all access to resources without ACLs
-	rejectsGroups bool // the target's level does not allow ACLs for user groups
+	losesDenials bool // the target would ignore the denials for user groups that the source enforces
+	mayBeOpen    bool // the target may allow all access to resources without ACLs
 
 	err error // the first error of Selected, after which no ACL may change
 }
@@ -155,8 +154,6 @@ func (s *ACLScope) plan(source, target, created []rule, seen map[rule]bool) (p A
 			p.followed = append(p.followed, r)
 		case s.mayBeSplit() && seen[r] && !s.ofOneTopic(r): // it was deleted in the target
 		case r.Resource == acl.Cluster && !guard.clusterHasACL: // with allow.everyone.if.no.acl.found, it would close the cluster
-		case s.rejectsGroups && acl.Rule(r).ForGroup():
-			p.Withheld = append(p.Withheld, fmt.Sprintf("the ACL (%s) is not copied, because it requires cluster level 3: run 'moldau cluster finalize' in the target", acl.Rule(r)))
 		case guard.deniesAdministrator(r):
 			p.Withheld = append(p.Withheld, fmt.Sprintf("the ACL (%s) is not copied, because it could lock out the mirror or an administrator", acl.Rule(r)))
 		default:

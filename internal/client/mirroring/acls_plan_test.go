@@ -24,7 +24,7 @@ func TestACLPlan(t *testing.T) {
 	unrelated.Name = "pay"
 	for name, c := range map[string]struct {
 		source, target, created, seen []rule
-		loses, rejects                bool
+		loses                         bool
 		split, final                  bool
 		want                          string // the numbers of created, deleted and withheld ACLs
 	}{
@@ -51,7 +51,6 @@ func TestACLPlan(t *testing.T) {
 		"a denial beside a shared grant":     {target: []rule{unrelated, exception}, created: []rule{exception, unrelated}, split: true, want: "0 1 0"},
 		"a group's denial":                   {source: []rule{temps, broad}, want: "2 0 0"},
 		"a denial that the target ignores":   {source: []rule{temps, broad, group}, loses: true, want: "2 0 1"},
-		"a denial that the target rejects":   {source: []rule{temps, broad, group}, loses: true, rejects: true, want: "1 0 2"},
 		"a group's exception to an original": {target: []rule{broad, temps}, created: []rule{temps}, seen: []rule{broad}, want: "0 0 0"},
 		"the exception to a withheld grant": {
 			target: []rule{administrator, public, exception}, seen: []rule{public, exception}, final: true, want: "0 0 1",
@@ -62,7 +61,9 @@ func TestACLPlan(t *testing.T) {
 			seen[r] = true
 		}
 		slices.SortFunc(c.target, compareRules)
-		scope := ACLScope{Selected: regex.All, Topics: []string{"orders"}, Split: c.split, Final: c.final, losesDenials: c.loses, rejectsGroups: c.rejects}
+		scope := ACLScope{
+			Selected: regex.All, Topics: []string{"orders"}, Split: c.split, Final: c.final, losesDenials: c.loses,
+		}
 		p := scope.plan(c.source, c.target, c.created, seen)
 		if got := fmt.Sprint(len(p.Create), len(p.Delete), len(p.Withheld)); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
@@ -150,11 +151,10 @@ func TestWithheldACLsCloseTheirResource(t *testing.T) {
 	}
 	administrator := rule{Resource: acl.Cluster, Name: acl.ClusterName, Pattern: acl.Literal, Principal: "User:ops", Host: "*", Operation: acl.Alter, Permission: acl.Allow}
 	for name, source := range map[string][]rule{
-		"a grant that the target rejects":     {on("Group:sales", acl.Allow)},
 		"a fence for everyone":                {on(everyone, acl.Deny)},
 		"a grant with a withheld restriction": {on("User:ops", acl.Deny), on(everyone, acl.Allow)},
 	} {
-		scope := ACLScope{Selected: regex.All, Topics: []string{"orders"}, rejectsGroups: true, mayBeOpen: true}
+		scope := ACLScope{Selected: regex.All, Topics: []string{"orders"}, mayBeOpen: true}
 		created := scope.plan(source, []rule{administrator}, nil, nil).Create
 		target := slices.SortedFunc(slices.Values(append(created, administrator)), compareRules)
 		open := acl.Authorizer{Rules: acl.Compile(toACLs(target)), AllowUnspoken: true}

@@ -53,9 +53,9 @@ type Request struct {
 	Op      Op       `json:"op"`
 	Name    string   `json:"name,omitempty"`
 	Service *Service `json:"service,omitempty"`
-	// HostOnly limits a report to ID and Host, which are cheap. A broker of 0.4.0 ignores it.
+	// HostOnly limits a report to ID and Host, which are cheap.
 	HostOnly bool `json:"hostOnly,omitempty"`
-	// UsageOnly limits a report to ID, Usage and Services, which are cheap. A broker of 0.4.0 ignores it.
+	// UsageOnly limits a report to ID, Usage and Services, which are cheap.
 	UsageOnly bool            `json:"usageOnly,omitempty"`
 	Profile   *ProfileRequest `json:"profile,omitempty"`
 }
@@ -70,7 +70,7 @@ type Node struct {
 	// LagUnknown reports that the broker has no recent measurement of consumer lag.
 	LagUnknown bool `json:"lagUnknown,omitempty"`
 	Host       Host `json:"host,omitzero"`
-	// HTTP is nil in the report of a broker of 0.4.0.
+	// HTTP is nil for Request.HostOnly and Request.UsageOnly.
 	HTTP *Endpoint `json:"http,omitempty"`
 	Metrics
 	Services []Service `json:"services,omitempty"`
@@ -88,7 +88,6 @@ type Service struct {
 	ScrapeAuth ScrapeAuth `json:"scrapeAuth,omitempty"`
 	// Group is equal among the instances that call each other.
 	Group string `json:"group,omitempty"`
-	// Usage is nil if the service or the broker has version 0.4.0.
 	Usage *Usage `json:"usage,omitempty"`
 	Metrics
 

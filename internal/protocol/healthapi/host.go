@@ -2,8 +2,7 @@ package healthapi
 
 import "strings"
 
-// Host describes the faults that leave a broker running: broken links, and a slow disk or network. A broker
-// of 0.4.0 reports the zero value.
+// Host describes the faults that leave a broker running: broken links, and a slow disk or network.
 type Host struct {
 	// Brokers and Controllers list the nodes whose inter-broker or controller listener the broker cannot
 	// reach. Controllers includes the nodes that are down.

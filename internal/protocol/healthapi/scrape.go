@@ -3,7 +3,7 @@ package healthapi
 // ScrapeAuth is what a process requires from a scrape of all its metrics.
 type ScrapeAuth string
 
-// The values of ScrapeAuth. A process of 0.4.0 reports the empty string.
+// The values of ScrapeAuth.
 const (
 	ScrapeOpen        ScrapeAuth = "open"
 	ScrapeToken       ScrapeAuth = "token" // the token of moldau.http.metrics.token.file

@@ -3,7 +3,7 @@
 //
 // The controller remembers the name of such a topic, whether the request creates it or finds it. After the
 // topic's deletion, it rejects a creation that has the field with UNKNOWN_TOPIC_OR_PARTITION. A creation
-// without the field is not affected. Apache Kafka and clusters below level 3 ignore the field.
+// without the field is not affected. Apache Kafka ignores the field.
 //
 // In DescribeCluster, the field requests the list of these topics.
 package stateapi

@@ -133,7 +133,10 @@ func (e *Engine) Run(ctx context.Context) error {
 // prepare waits for the target. The source may be unavailable for any time.
 func (e *Engine) prepare(ctx context.Context) error {
 	for {
-		err := e.admin.Target.PrepareStore(ctx)
+		err := e.host.RequireLevel(ctx, e.admin.Target.Client)
+		if err == nil {
+			err = e.admin.Target.PrepareStore(ctx)
+		}
 		if err == nil {
 			err = e.awaitEndOfDrill(ctx)
 		}

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/kafkaclient/drill"
 	"github.com/moldau/moldau/internal/service"
@@ -24,8 +26,10 @@ var errDrill = errors.New("is a drill, so its flows are paused; " + drill.Remedy
 // drillCheck remembers that a cluster is not a drill. Only a restore starts one, and clients do not follow
 // their cluster into a restore.
 type drillCheck struct {
-	alias  string
-	passed atomic.Bool
+	alias string
+	// requireLevel checks the level of a flow's target first. It is nil for a cluster that is only a source.
+	requireLevel func(context.Context, *kgo.Client) error
+	passed       atomic.Bool
 }
 
 // checkDrill returns an error unless no cluster is a drill. A drill must neither feed a real cluster nor
@@ -34,6 +38,11 @@ func checkDrill(ctx context.Context, clusters ...cluster) error {
 	for _, c := range clusters {
 		if c.drill.passed.Load() {
 			continue
+		}
+		if c.drill.requireLevel != nil {
+			if err := c.drill.requireLevel(ctx, c.control.Client); err != nil {
+				return fmt.Errorf("cluster %s: %w", c.drill.alias, err)
+			}
 		}
 		active, err := drill.Active(ctx, c.control.Client)
 		if err != nil {

@@ -65,6 +65,9 @@ func run(ctx context.Context, h *service.Host, c *config.Config) error {
 		clusters[one.Alias] = cluster{l, l.Client(), &drillCheck{alias: one.Alias}}
 		defer clusters[one.Alias].control.Close()
 	}
+	for _, one := range c.Flows {
+		clusters[one.Target].drill.requireLevel = h.RequireLevel
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
 	defer all.Wait()

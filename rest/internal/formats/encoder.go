@@ -10,10 +10,8 @@ import (
 
 // Encoder converts the keys and values of produce requests. It is safe for concurrent use.
 type Encoder struct {
-	// NormalizeKeys reports whether equal JSON keys get equal bytes.
-	NormalizeKeys func() bool
-	// CheckDecimals rejects an Avro decimal that has more digits than its precision.
-	CheckDecimals bool
+	// NormalizeKeys gives equal JSON keys equal bytes.
+	NormalizeKeys bool
 }
 
 // Encode returns the bytes for a valid JSON value. s is nil if the format has no schemas. Encode may
@@ -22,7 +20,7 @@ func (e *Encoder) Encode(f Format, s *Schema, value jsontext.Value, isKey bool) 
 	if IsNull(value) {
 		return nil, nil
 	}
-	if isKey && (f == JSON || f == JSONSchema) && e.NormalizeKeys() {
+	if isKey && (f == JSON || f == JSONSchema) && e.NormalizeKeys {
 		value, err = normalize(value)
 		if err != nil {
 			return nil, err
@@ -32,7 +30,7 @@ func (e *Encoder) Encode(f Format, s *Schema, value jsontext.Value, isKey bool) 
 		return f.Encode(value)
 	}
 	data, err = s.Encode(value)
-	if err == nil && e.CheckDecimals && s.decimals != nil {
+	if err == nil && s.decimals != nil {
 		err = s.checkDecimals(data)
 	}
 	return data, err

@@ -177,6 +177,9 @@ func (e *Engine) persist(step func(context.Context) error) error {
 }
 
 func (e *Engine) prepare(ctx context.Context) error {
+	if err := e.host.RequireLevel(ctx, e.client); err != nil {
+		return err
+	}
 	replicas, err := e.replicas(ctx)
 	if err != nil {
 		return err

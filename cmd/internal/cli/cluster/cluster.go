@@ -100,6 +100,8 @@ func printLevel(a *clikit.App, cluster *admin.Cluster) {
 	case cluster.PendingLevel > 0:
 		a.Printlnf("finalization of level %d is pending; when all nodes and services are upgraded, run: moldau cluster finalize",
 			cluster.PendingLevel)
+	case *cluster.Level < clusterlevel.Version05:
+		a.Printlnf("this version needs level %d: %s", clusterlevel.Version05, clusterlevel.UpgradeStep)
 	case *cluster.Level < clusterlevel.Newest:
 		a.Printlnf("level %d can be finalized when all nodes run this version of moldau or later", clusterlevel.Newest)
 	}

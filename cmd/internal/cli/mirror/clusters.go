@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/client/mirroring/cutover"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/java/regex"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/service"
 )
 
@@ -107,6 +108,9 @@ func (f *clusterFlags) with(run func(context.Context, *cutover.Operator) error) 
 		return err
 	}
 	defer o.Target.Client.Close()
+	if _, err := clusterlevel.Require(ctx, o.Target.Client); err != nil { // the source may have any version
+		return fmt.Errorf("target: %w", err)
+	}
 	if f.needsSource {
 		if o.Source, err = f.dial(ctx, f.from, f.source); err != nil {
 			return fmt.Errorf("source: %w", err)

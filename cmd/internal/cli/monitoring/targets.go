@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/health/scrape"
 	"github.com/moldau/moldau/internal/client/kafkaclient/healthclient"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
@@ -32,6 +33,9 @@ type member struct {
 
 // describe requests the report of each broker. It fails if no broker responds.
 func describe(ctx context.Context, client *admin.Client, timeout time.Duration) (c cluster, err error) {
+	if _, err := clusterlevel.Require(ctx, client.Kafka()); err != nil { // older brokers omit their HTTP endpoint
+		return c, err
+	}
 	var brokers []admin.Broker
 	if c.id, brokers, err = client.Registrations(ctx); err != nil {
 		return c, err
@@ -44,7 +48,7 @@ func describe(ctx context.Context, client *admin.Client, timeout time.Duration) 
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
 			m := &c.nodes[i]
-			*m = member{id: b.ID, host: b.Host, why: "runs an older release"}
+			*m = member{id: b.ID, host: b.Host}
 			errs[i] = healthclient.Send(ctx, client.Kafka().Broker(int(b.ID)), healthapi.Request{Op: healthapi.OpReport}, &m.report)
 			if errs[i] != nil {
 				m.why = "does not respond, so its services are missing"

@@ -48,7 +48,7 @@ async function loadConnector(c, name, path) {
   const [status, config, offsets, topics] = await Promise.all([
     /** @type {Promise<ConnectorStatus>} */ (c.get(path + '/status')),
     /** @type {Promise<ConnectorConfig>} */ (c.get(path + '/config')),
-    // Older workers do not have these two endpoints.
+    // Older Kafka Connect workers do not have these two endpoints.
     /** @type {Promise<{offsets?: ConnectorOffset[]}>} */ (c.get(path + '/offsets')).catch(() => null),
     /** @type {Promise<Record<string, {topics?: string[]}>>} */ (c.get(path + '/topics')).catch(() => null),
   ]);

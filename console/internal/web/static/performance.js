@@ -158,7 +158,7 @@ export function performanceCharts(c, process = '') {
     if (charts.map(({ id }) => id).join() !== [...plots.keys()].join() || !charts.length) {
       plots.clear();
       render(grid, charts.length ? null : h('div', { class: 'card' }, h('p', { class: 'empty' }, range.from ? 'The console has no data for this time range.'
-        : process && !own.length ? 'No data yet. Only processes of Moldau 0.5.0 or later report these figures.' : 'Collecting data…')));
+        : process && !own.length ? 'No data yet. Only Moldau processes report these figures.' : 'Collecting data…')));
     }
     for (const chart of charts) {
       const shown = { ...plotData(c, data, chart, !process), select: own.length ? explain.bind(null, c, data, chart, process) : undefined };

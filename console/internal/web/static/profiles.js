@@ -62,7 +62,8 @@ async function load(c) {
 /** @param {Context} c @param {Loaded} loaded @param {HTMLElement} actions Receives the links of the heading. */
 function view(c, { charts, process, profile, baseline, failure, from, to }, actions) {
   const kind = kindOf(c), range = timeRange(c), compare = c.query.get('compare') ?? '';
-  if (!process) return empty(c.query.get('process') ? 'No broker or service has this ID.' : 'No broker has reported yet. Profiles require brokers of Moldau 0.5.0 or later.');
+  if (!process && c.query.get('process')) return empty('No broker or service has this ID.');
+  if (!process) return empty('No broker has reported yet. Profiles require Moldau brokers.');
   const kinds = h('div', { class: 'seg', role: 'group', 'aria-label': 'Kind of profile' }, [['cpu', 'CPU'], ['allocations', 'Allocations']].map(([id, name]) => (
     button(name, () => navigate(withQuery({ kind: id, label: '' })), { 'aria-pressed': String(id === kind) }))));
   const tools = h('div', { class: 'tools' }, processPicker(charts.processes, process.id), kinds, rangePicker(c, hourMs));

@@ -20,7 +20,7 @@ export function show(c) {
   if (c.parts.length) return showService(c, c.parts[0]);
   const { box } = poll(c, () => c.get('/processes'), (/** @type {{processes: Process[]}} */ { processes }) => {
     const services = processes.filter((p) => p.kind !== 'broker');
-    if (!services.length) return empty('No service has reported to the brokers yet. This page requires brokers of Moldau 0.5.0 or later.');
+    if (!services.length) return empty('No service has reported yet. This page requires Moldau brokers.');
     const head = ['Service', 'State', { text: 'Address', class: 'hide-s' }, { text: 'Uptime', class: 'num hide-s' }, { text: 'CPU', class: 'num' }, { text: 'Memory', class: 'num' }, { text: 'Profile', class: 'hide-s' }];
     return table(head, services.map((p) => [
       [h('a', { href: processLink(c, p) }, h('b', null, serviceName(p))), ' ', p.node === undefined ? null : h('small', null, `on node ${p.node}`)],

@@ -121,9 +121,7 @@ func (b builder) addQueries() {
 				newest, n.Error = e.Timestamp, e.ErrorMessage
 			}
 		}
-		if q.Group != "" { // earlier releases omit it
-			b.nodes[groupID(q.Group)] = n
-		}
+		b.nodes[groupID(q.Group)] = n
 		for _, name := range q.Sources {
 			b.connect(n, Reads, topics[name], nil)
 		}

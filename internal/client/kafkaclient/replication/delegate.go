@@ -21,8 +21,8 @@ func (r *raiser) delegate(ctx context.Context, partitions []balance.Partition) (
 	if r.Factor == 1 || len(partitions) == 0 {
 		return nil, nil
 	}
-	state, err := clusterlevel.Read(ctx, r.Client)
-	if err != nil || state.Level == nil || *state.Level < clusterlevel.Version04 {
+	state, err := clusterlevel.Require(ctx, r.Client)
+	if err != nil || state.Level == nil { // Apache Kafka has no level
 		return partitions, err
 	}
 	var names []string

@@ -98,7 +98,8 @@ func (r *raiser) run(ctx context.Context) {
 		}
 		delay = retry.Between(pollInterval, recheckInterval).Next(delay)
 		if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-			err = fmt.Errorf("%w; run 'moldau topic reassign' as an administrator, or grant the service's user Alter on the cluster; after 'moldau cluster finalize', AlterConfigs on the topics is enough", err)
+			err = fmt.Errorf("%w; run 'moldau topic reassign' as an administrator, or grant the service's user "+
+				"Alter on the cluster; in a Moldau cluster, AlterConfigs on the topics is enough", err)
 		}
 		r.Logger.Warn("cannot raise the replication factor of the service's topics", "topics", r.Topics, "error", err, "again_in", delay)
 	}

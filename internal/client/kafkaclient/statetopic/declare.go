@@ -20,15 +20,9 @@ const (
 	declareInterval = 10 * time.Second
 )
 
-// errNotFinalized reports that the cluster cannot remember state topics yet.
-var errNotFinalized = errors.New("the cluster is not finalized")
-
-// remembers reports whether the cluster remembers state topics. It fails if the cluster may do so later.
+// remembers reports whether the cluster remembers state topics. Apache Kafka does not.
 func (r *Reader) remembers(ctx context.Context) (bool, error) {
-	cluster, err := clusterlevel.Read(ctx, r.client)
-	if err == nil && !cluster.Allows(clusterlevel.Version04) {
-		return false, errNotFinalized
-	}
+	cluster, err := clusterlevel.Require(ctx, r.client)
 	return cluster.Level != nil, err
 }
 
@@ -54,7 +48,7 @@ func (r *Reader) declareLater(ctx context.Context) {
 	warned := false
 	for err := r.undeclared; err != nil && r.cfg.Clock.Sleep(declareInterval, ctx.Done()); {
 		err = r.declare(ctx)
-		if err != nil && !warned && !errors.Is(err, errNotFinalized) && ctx.Err() == nil {
+		if err != nil && !warned && ctx.Err() == nil {
 			warned = true
 			r.cfg.Logger.Warn("a later start would not notice that the topic was deleted; retrying", "topic", r.cfg.Topic, "error", err)
 		}
