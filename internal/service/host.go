@@ -16,6 +16,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 // Host provides a running service with its settings, Kafka clients and HTTP server.
@@ -99,7 +100,8 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 		return err
 	}
 	err = h.runService(ctx)
-	stopReports(ctx.Err() != nil || err == nil || errors.Is(err, context.Canceled))
+	rejected := errors.Is(err, clusterlevel.ErrTooOld) // the cluster must not list such an instance as down
+	stopReports(ctx.Err() != nil || err == nil || errors.Is(err, context.Canceled) || rejected)
 	if ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx))) {
 		return nil
 	}
