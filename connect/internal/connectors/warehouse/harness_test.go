@@ -120,7 +120,7 @@ func (d draining) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, erro
 	return d.SinkTask.Flush(ctx)
 }
 
-func snowflake(t *testing.T) (service, *fakesnowflake.Server) {
+func snowflakeService(t *testing.T) (service, *fakesnowflake.Server) {
 	fake := fakesnowflake.Start(t)
 	c := snowflake.Sink()
 	open := c.OpenSink
@@ -134,7 +134,7 @@ func snowflake(t *testing.T) (service, *fakesnowflake.Server) {
 	return service{c, fake.Config(), "snowflake.upsert.enabled=true", fake.Rows, fake.Drop}, fake
 }
 
-func redshift(t *testing.T) (service, *fakeredshift.Server) {
+func redshiftService(t *testing.T) (service, *fakeredshift.Server) {
 	fake := fakeredshift.Start(t, sdktest.Postgres(t).Port)
 	s := service{redshift.Sink(), fake.Config(), redshiftUpserts, fake.Rows, func(table string) { fake.Exec("DROP TABLE " + table) }}
 	s.config = s.with(redshiftEvolves + " retry.backoff.ms=0")

@@ -16,7 +16,7 @@ import (
 )
 
 func TestRedshift(t *testing.T) {
-	s, fake := redshift(t)
+	s, fake := redshiftService(t)
 	suite(t, s)
 	for name, test := range map[string]func(*testing.T, service, *fakeredshift.Server){
 		"types": redshiftTypes, "hostile": redshiftHostile, "existing table": redshiftExistingTable, "validation": redshiftValidation,

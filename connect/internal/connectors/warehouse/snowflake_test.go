@@ -18,7 +18,7 @@ import (
 const snowflakeSchema = `CREATE TABLE IF NOT EXISTS "DB"."PUBLIC".`
 
 func TestSnowflake(t *testing.T) {
-	s, _ := snowflake(t)
+	s, _ := snowflakeService(t)
 	suite(t, s)
 	check(t, s.bench(t, "").TryPut(allTypes("a.b", 1)))
 	s.expect(t, "a.b", allColumns+" bytes inner tags", allTypesRow+`|AP8=|{"a":1}|["x","y"]`)
@@ -39,7 +39,7 @@ func TestSnowflakeHostile(t *testing.T) {
 	for _, suffix := range []string{"", "rows", "status"} {
 		t.Run(cmp.Or(suffix, "all"), func(t *testing.T) {
 			hostile(t, func(t *testing.T, fault sdktest.HTTPFault) (service, *sdktest.HostileServer, string) {
-				s, fake := snowflake(t)
+				s, fake := snowflakeService(t)
 				only := suffix
 				if fault.Name == "empty object" && suffix == "status" { // see TestSnowflakeNeverCommits
 					only = "_0"
@@ -53,7 +53,7 @@ func TestSnowflakeHostile(t *testing.T) {
 
 // Rows that Snowflake accepts but never commits are not confirmed.
 func TestSnowflakeNeverCommits(t *testing.T) {
-	s, fake := snowflake(t)
+	s, fake := snowflakeService(t)
 	server := sdktest.Hostile(t, fake, onlyFor("status", sdktest.Respond("", 200, "{}")))
 	server.Inject()
 	wantError(t, s.bench(t, "snowflake.commit.timeout.ms=1 snowflake.url.name="+server.URL).TryPut(numbered("t", 1)), "did not commit")
@@ -62,7 +62,7 @@ func TestSnowflakeNeverCommits(t *testing.T) {
 // With Snowflake's latency and rate limit, a task sends without waiting, and confirms only the
 // committed rows.
 func TestSnowflakeLatency(t *testing.T) {
-	s, fake := snowflake(t)
+	s, fake := snowflakeService(t)
 	var clock fakes.Clock
 	fake.SetClock(clock.Now)
 	task, records := s.openWith(t, "", clock.Now, clock.Sleep).(draining).SinkTask, numbered("t", 300)
@@ -91,7 +91,7 @@ func TestSnowflakeLatency(t *testing.T) {
 
 // Tables whose names differ only in case have different pipes.
 func TestSnowflakeQuotesPipes(t *testing.T) {
-	s, _ := snowflake(t)
+	s, _ := snowflakeService(t)
 	check(t, s.bench(t, "").TryPut(numbered("ORDERS", 1)))
 	check(t, s.bench(t, "").TryPut(numbered("orders", 2)))
 	s.expect(t, "ORDERS", "id", "0")
@@ -101,7 +101,7 @@ func TestSnowflakeQuotesPipes(t *testing.T) {
 // One task survives expired tokens, an invalidated channel and the rate limit, with 25 MB of rows.
 func TestSnowflakeLongRunningTask(t *testing.T) {
 	peer.Heavy(t)
-	s, fake := snowflake(t)
+	s, fake := snowflakeService(t)
 	task, records := s.open(t, ""), numbered("t", 14)
 	for _, r := range records[2:] {
 		r.Value.Value.(object)["text"] = strings.Repeat("x", 2<<20)
@@ -122,7 +122,7 @@ func TestSnowflakeSkipsRow(t *testing.T) {
 		suspended  bool
 		rejected   int
 	}{{"", false, 1}, {"", true, 3}, {"snowflake.metadata.all=false", false, 3}, {"snowflake.metadata.createtime=false", false, 3}} {
-		s, fake := snowflake(t)
+		s, fake := snowflakeService(t)
 		fake.Skip(func(row fakes.Row) bool { return row["id"] == "4" })
 		if test.suspended {
 			fake.SuspendWarehouse()
@@ -143,7 +143,7 @@ func TestSnowflakeSkipsRow(t *testing.T) {
 
 // The sink continues in the table and the channel of Snowflake's connector.
 func TestSnowflakeTakeover(t *testing.T) {
-	s, fake := snowflake(t)
+	s, fake := snowflakeService(t)
 	const table = "MY_TOPIC_1894580786" // "my-topic".hashCode() in Java
 	fake.Exec(t, snowflakeSchema+`"`+table+`" ("RECORD_METADATA" VARIANT, "RECORD_CONTENT" VARIANT)`)
 	fake.SetOffsetToken(table, "TEST_my-topic_0", "0")
@@ -157,7 +157,7 @@ func TestSnowflakeTakeover(t *testing.T) {
 }
 
 func TestSnowflakeExistingTable(t *testing.T) {
-	s, fake := snowflake(t)
+	s, fake := snowflakeService(t)
 	fake.Exec(t, snowflakeSchema+`"T" ("ID" NUMBER(3,1) NOT NULL, "CODE" VARCHAR(2), "RAW" BINARY, "LIST" ARRAY)`)
 	b := s.bench(t, "snowflake.topic2table.map=t.*:t snowflake.metadata.all=false")
 	check(t, b.TryPut(schemaless("topic", object{"id": 1.5, "code": "žž"}, object{"id": 1.55}, object{"id": int64(100)}, object{"code": "abc"},
@@ -172,7 +172,7 @@ func TestSnowflakeExistingTable(t *testing.T) {
 }
 
 func TestSnowflakeValidation(t *testing.T) {
-	s, _ := snowflake(t)
+	s, _ := snowflakeService(t)
 	s.wantProblem(t, "snowflake.user.name=other", "snowflake.private.key", "fingerprint SHA256:")
 	s.wantProblem(t, "snowflake.private.key=!", "snowflake.private.key", "PEM or base64")
 	s.wantProblem(t, "snowflake.schema.name=other", "snowflake.schema.name", "grant USAGE")
@@ -182,7 +182,7 @@ func TestSnowflakeValidation(t *testing.T) {
 
 func TestSnowflakeOAuth(t *testing.T) {
 	const oauth = "snowflake.authenticator=oauth snowflake.private.key= snowflake.oauth.client.id=client+ snowflake.oauth.client.secret=secret/ snowflake.oauth.refresh.token="
-	s, fake := snowflake(t)
+	s, fake := snowflakeService(t)
 	s.wantProblem(t, oauth+"old", "snowflake.oauth.client.secret", "has not expired")
 	task, records := s.open(t, oauth+"refresh"), numbered("t", 2)
 	check(t, deliver(t.Context(), task, records[:1]))
