@@ -33,6 +33,7 @@ func isSeparator(given string) error {
 type csvRows struct {
 	separator string
 	newline   byte
+	spaced    bool     // the header has a space after each separator, so such spaces belong to no value
 	header    []string // as it appears in the file
 	schema    *sdk.Schema
 }
@@ -69,6 +70,11 @@ func readHeader(c *sdk.Config, text string, newline byte, whole, fresh bool) (*c
 	if fresh && !c.Given("csv.skip.lines") && isTitle(rows, rest, choices) {
 		return nil, "", fmt.Errorf("line %d looks like a title, not a header: set csv.skip.lines to the number of lines above the header, or to 0 if this line is the header", line)
 	}
+	if fresh && !c.Given("csv.skip.lines") && isUpperHeader(rows, rest) {
+		const format = "line %d looks like the upper row of a header with two rows: " +
+			"set csv.skip.lines to %[1]d, or to %d if this line is the header"
+		return nil, "", fmt.Errorf(format, line, line-1)
+	}
 	rows.schema = schemaOf(rows.header, c.Bool("csv.header.lowercase"))
 	return rows, rest, nil
 }
@@ -82,6 +88,10 @@ func bestFit(choices, text string, newline byte, whole bool) (rows *csvRows, fir
 		try := &csvRows{separator: string(separator), newline: newline}
 		var below string
 		try.header, below = try.nextRow(text, false)
+		try.spaced = isSpaced(try.header)
+		if try.spaced {
+			try.header, below = try.nextRow(text, false)
+		}
 		row, _ := try.nextRow(below, whole)
 		score := filled(try.header)
 		if score > 1 && len(row) == len(try.header) {
@@ -93,6 +103,24 @@ func bestFit(choices, text string, newline byte, whole bool) (rows *csvRows, fir
 	}
 	return rows, first, rest
 }
+
+// isSpaced reports whether a header has a space after each separator.
+func isSpaced(header []string) bool {
+	unspaced := func(name string) bool { return !strings.HasPrefix(name, " ") || isBlank(name) }
+	return len(header) > 1 && !slices.ContainsFunc(header[1:], unspaced)
+}
+
+// isUpperHeader reports whether the presumed header groups the columns that the next row names, as merged
+// cells do in a spreadsheet. The header then has gaps, and numbers first appear two rows below it.
+func isUpperHeader(rows *csvRows, below string) bool {
+	names, below := rows.nextRow(below, true)
+	values, _ := rows.nextRow(below, true)
+	hasGap := slices.ContainsFunc(rows.header[1:], isBlank) // an index column often has no name
+	namesAll := filled(names) == len(rows.header) && !slices.ContainsFunc(names, startsWithDigit)
+	return hasGap && namesAll && slices.ContainsFunc(values, startsWithDigit)
+}
+
+func startsWithDigit(cell string) bool { return cell != "" && '0' <= cell[0] && cell[0] <= '9' }
 
 // titleRowsMax is the number of rows that are inspected below a suspected title.
 const titleRowsMax = 5
@@ -176,7 +204,7 @@ func schemaOf(header []string, lowercase bool) *sdk.Schema {
 
 // dialect returns the syntax of the rows. Stored offsets depend on where it ends a row.
 func (c *csvRows) dialect() *csvscan.Dialect {
-	return &csvscan.Dialect{Separator: c.separator, Newline: c.newline, LazyQuotes: true}
+	return &csvscan.Dialect{Separator: c.separator, Newline: c.newline, SkipSpaces: c.spaced, LazyQuotes: true}
 }
 
 func (c *csvRows) end(text string) int {
