@@ -111,8 +111,10 @@ func (a api) changesFrom(old, now *types.Package) []change {
 			}
 		}
 	}
+	// apidiff repeats the change of a generic type for each of its instances.
+	slices.Sort(messages)
 	var changes []change
-	for _, message := range messages {
+	for _, message := range slices.Compact(messages) {
 		text := path.Base(old.Path()) + "." + message
 		changes = append(changes, change{dottedName.FindString(text), text})
 	}
@@ -141,8 +143,8 @@ func (a api) isUnlisted(importPath string) bool {
 var (
 	leadingName = regexp.MustCompile(`^\w+`)
 	dottedName  = regexp.MustCompile(`^[\w.]+`)
-	// receiver matches the start of "(*Context[K, V]).Send" and of "Stream[K, V].Map".
-	receiver   = regexp.MustCompile(`^(?:\(\*)?(\w+)(?:\[[^]]*\])?\)?\.`)
+	// receiver matches the start of "(*Context[K, V]).Send" and of "Stream[Windowed[K], V].Map".
+	receiver   = regexp.MustCompile(`^(?:\(\*)?(\w+)(?:\[[^:]*\])?\)?\.`)
 	typeChange = regexp.MustCompile(`: changed from (.*) to (.*)$`)
 	qualifier  = regexp.MustCompile(`\w[\w.-]*/[\w./-]*\.`)
 )

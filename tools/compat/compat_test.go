@@ -28,6 +28,8 @@ var release = map[string]string{
 type Store interface{ Get() }
 type Stream[K, V any] struct{}
 func (*Stream[K, V]) Send() {}
+type Windowed[K any] struct{}
+func Count[K any]() *Stream[Windowed[K], int] { return nil }
 const Newest = 1
 func Open(name string) {}
 `,
