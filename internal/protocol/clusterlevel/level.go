@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	// Version04 is the level of version 0.4.0.
-	Version04 = 3
 	// Version05 is the level of version 0.5.0.
 	Version05 = 4
 	// Version06 is the level of version 0.6.0. It allows everything that 0.5.0 cannot read or enforce.

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coordinator/group"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/coord"
 )
 
