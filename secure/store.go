@@ -102,13 +102,13 @@ func (s Source) keyPairs() ([]tls.Certificate, error) {
 // readKeystore reads a keystore file. In a mounted Kubernetes TLS secret, tls-combined.pem is an
 // optional concatenation of tls.key and tls.crt, so those files replace it if it is missing.
 func (s Source) readKeystore(file string) ([]byte, error) {
-	b, err := pemfile.ReadWith(s.Read, file)
+	b, err := pemfile.Read(s.Read, file)
 	dir, combined := strings.CutSuffix(file, "/tls-combined.pem")
 	if !combined || !errors.Is(err, fs.ErrNotExist) {
 		return b, err
 	}
-	key, keyErr := pemfile.ReadWith(s.Read, dir+"/tls.key")
-	chain, chainErr := pemfile.ReadWith(s.Read, dir+"/tls.crt")
+	key, keyErr := pemfile.Read(s.Read, dir+"/tls.key")
+	chain, chainErr := pemfile.Read(s.Read, dir+"/tls.crt")
 	if pairErr := cmp.Or(keyErr, chainErr); pairErr != nil {
 		return nil, fmt.Errorf("%w, and tls.key with tls.crt cannot replace it: %w", err, pairErr)
 	}
@@ -307,7 +307,7 @@ func (s Source) trusted() (*x509.CertPool, error) {
 			return nil, nil
 		}
 		var err error
-		b, err = pemfile.ReadWith(s.Read, file)
+		b, err = pemfile.Read(s.Read, file)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}

@@ -1,4 +1,4 @@
-// Density checks the Go and JavaScript lines that are new or have changed since a release, including
+// Command density checks the Go and JavaScript lines that are new or have changed since a release, including
 // uncommitted and untracked files. It reports these findings:
 //
 //   - A line is wider than 120 columns.

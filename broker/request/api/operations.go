@@ -60,7 +60,7 @@ func (h *Handler) operation(req *server.Request, r *kmsg.DescribeClusterRequest)
 		message := fmt.Sprintf("broker %d does not support operation %d: upgrade the broker", h.cfg.NodeID, op)
 		return errorresponse.New(r, kafka.ErrUnsupportedVersion, message)
 	}
-	rule := &operationRules[op]
+	rule := operationRules[op]
 	call := &operationCall{request: r, op: op, body: body}
 	if req != nil {
 		call.may = h.accessFor(req)

@@ -3,6 +3,7 @@ package clikit
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -91,7 +92,7 @@ func fromLibrdkafka(list []properties.Property) (translated []properties.Propert
 				continue
 			}
 		case "ssl.certificate.location", "ssl.key.location":
-			pem, err := pemfile.Read(set[p.Name])
+			pem, err := pemfile.Read(os.ReadFile, set[p.Name])
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", p.Place(), err)
 			}

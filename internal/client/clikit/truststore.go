@@ -3,6 +3,7 @@ package clikit
 import (
 	"encoding/base64"
 	"encoding/pem"
+	"os"
 	"regexp"
 	"strings"
 
@@ -26,7 +27,7 @@ func (a *App) Truststore() (certificates []byte, configured bool, err error) {
 	}
 	text := []byte(set["ssl.truststore.certificates"])
 	if file := set["ssl.truststore.location"]; len(text) == 0 && file != "" {
-		text, err = pemfile.Read(file)
+		text, err = pemfile.Read(os.ReadFile, file)
 		if err != nil {
 			return nil, true, err
 		}

@@ -114,7 +114,7 @@ func (s *vaultServer) client() (*http.Client, error) {
 	}
 	config := &tls.Config{RootCAs: roots, ServerName: vaultEnv("TLS_SERVER_NAME")}
 	if certFile, keyFile := vaultEnv("CLIENT_CERT"), vaultEnv("CLIENT_KEY"); certFile+keyFile != "" {
-		pair, err := pemfile.LoadKeyPair(certFile, keyFile)
+		pair, err := pemfile.LoadKeyPair(os.ReadFile, certFile, keyFile)
 		if e, ok := errors.AsType[*os.PathError](err); ok {
 			err = e.Err // the path may be a misplaced key
 		}
@@ -140,7 +140,7 @@ func (s *vaultServer) roots() (*x509.CertPool, error) {
 	switch dir := vaultEnv("CAPATH"); {
 	case s.caFile != "":
 		origin = s.caFile
-		text, err = pemfile.Read(s.caFile)
+		text, err = pemfile.Read(os.ReadFile, s.caFile)
 	case len(text) > 0:
 	case dir != "":
 		origin = dir
@@ -163,7 +163,7 @@ func readAll(dir string) (all []byte, err error) {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		text, err := pemfile.Read(path)
+		text, err := pemfile.Read(os.ReadFile, path)
 		if err != nil {
 			return nil, err
 		}

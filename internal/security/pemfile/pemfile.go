@@ -17,13 +17,11 @@ import (
 // Remedy completes the error about a file in which no block was found.
 const Remedy = "convert a binary file to PEM, or save the text as UTF-8"
 
-// Read returns a PEM file as UTF-8. It returns a DER file or a keystore unchanged.
-func Read(path string) ([]byte, error) {
-	return ReadWith(os.ReadFile, path)
-}
+// ReadFile reads a file from some file system. [os.ReadFile] is one.
+type ReadFile func(path string) ([]byte, error)
 
-// ReadWith is like [Read] for an injected file system.
-func ReadWith(read func(string) ([]byte, error), path string) ([]byte, error) {
+// Read returns a PEM file as UTF-8. It returns a DER file or a keystore unchanged.
+func Read(read ReadFile, path string) ([]byte, error) {
 	raw, err := read(path)
 	if err != nil {
 		return nil, err
@@ -65,12 +63,12 @@ func Pool(text []byte) (pool *x509.CertPool, ok bool) {
 }
 
 // LoadKeyPair is like [tls.LoadX509KeyPair].
-func LoadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	chain, err := Read(certFile)
+func LoadKeyPair(read ReadFile, certFile, keyFile string) (tls.Certificate, error) {
+	chain, err := Read(read, certFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := Read(keyFile)
+	key, err := Read(read, keyFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

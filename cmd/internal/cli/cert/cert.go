@@ -77,7 +77,7 @@ func initCommand(a *clikit.App) *cobra.Command {
 
 func readAuthority(dir string) (*secure.Authority, error) {
 	file := filepath.Join(dir, authorityFile)
-	b, err := pemfile.Read(file)
+	b, err := pemfile.Read(os.ReadFile, file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s contains no certificate authority: create one with 'moldau cert init'", dir)
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -39,14 +40,14 @@ func newIssuer(cluster string) (i *issuer, key []byte, err error) {
 
 // readIssuer reads a certificate authority. It trusts the roots in certFile.
 func readIssuer(certFile, keyFile, password string) (*issuer, error) {
-	chain, err := pemfile.Read(certFile)
+	chain, err := pemfile.Read(os.ReadFile, certFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA certificate: %w", err)
 	}
 	if len(certificates(chain)) == 0 {
 		return nil, fmt.Errorf("%s contains no certificate in PEM format: %s", certFile, pemfile.Remedy)
 	}
-	key, err := pemfile.Read(keyFile)
+	key, err := pemfile.Read(os.ReadFile, keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA's key: %w; name it with --ca-cert and --ca-key", err)
 	}

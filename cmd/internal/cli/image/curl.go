@@ -141,7 +141,7 @@ func (c *curl) client() (*http.Client, error) {
 		o.Redirects = httpclient.FollowReads
 	}
 	if c.ca != "" {
-		text, err := pemfile.Read(c.ca)
+		text, err := pemfile.Read(os.ReadFile, c.ca)
 		if err != nil {
 			return nil, err
 		}

@@ -217,7 +217,7 @@ func describeConnection(ctx context.Context, a *clikit.App, client *admin.Client
 	if c.Truststore, err = filepath.Abs(own["ssl.truststore.location"]); err != nil {
 		return c, err
 	}
-	content, err := pemfile.Read(c.Truststore)
+	content, err := pemfile.Read(os.ReadFile, c.Truststore)
 	c.TruststoreType = cmp.Or(own["ssl.truststore.type"], "JKS")
 	if bytes.Contains(content, []byte("-----BEGIN ")) {
 		c.TruststoreType = "PEM"

@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -108,7 +109,7 @@ func clientCertificate(c *sdk.Config) ([]tls.Certificate, error) {
 	case c.Lower("database.sslmode") == "disable":
 		return nil, errors.New("a client certificate requires TLS, but database.sslmode is disable")
 	}
-	store, err := pemfile.Read(keyFile)
+	store, err := pemfile.Read(os.ReadFile, keyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +119,7 @@ func clientCertificate(c *sdk.Config) ([]tls.Certificate, error) {
 			kind = "ENCRYPTED PRIVATE KEY"
 		}
 		if store = asPEM(kind, store); certFile != "" {
-			cert, err := pemfile.Read(certFile)
+			cert, err := pemfile.Read(os.ReadFile, certFile)
 			if err != nil {
 				return nil, err
 			}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -180,11 +181,11 @@ func tlsConfig(c *sdk.Config) (*tls.Config, error) {
 		"ssl.truststore.location": "redis.cacert", "ssl.truststore.password": "redis.ssl.truststore.password",
 		"ssl.keystore.location": "redis.key.file", "ssl.keystore.password": "redis.key.password", "ssl.key.password": "redis.key.password",
 	}, func(file string) ([]byte, error) {
-		b, err := pemfile.Read(file)
+		b, err := pemfile.Read(os.ReadFile, file)
 		if err != nil || file != c.Text("redis.key.file") || c.Text("redis.key.cert") == "" {
 			return b, err
 		}
-		certificate, err := pemfile.Read(c.Text("redis.key.cert"))
+		certificate, err := pemfile.Read(os.ReadFile, c.Text("redis.key.cert"))
 		return append(b, certificate...), err
 	})
 	if err == nil {

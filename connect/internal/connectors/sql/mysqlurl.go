@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -183,7 +184,7 @@ func mysqlCertificates(a *address, c *tls.Config) error {
 		text := []byte(authority)
 		if !strings.HasPrefix(authority, "-----BEGIN") {
 			var err error
-			text, err = pemfile.Read(authority)
+			text, err = pemfile.Read(os.ReadFile, authority)
 			if err != nil {
 				return fmt.Errorf("connection.url: serverSslCert: %w", err)
 			}
@@ -195,7 +196,7 @@ func mysqlCertificates(a *address, c *tls.Config) error {
 		}
 	}
 	if certificate, key := a.take("sslcert"), a.take("sslkey"); certificate != "" || key != "" {
-		pair, err := pemfile.LoadKeyPair(certificate, key)
+		pair, err := pemfile.LoadKeyPair(os.ReadFile, certificate, key)
 		if err != nil {
 			return fmt.Errorf("connection.url: sslcert and sslkey: %w", err)
 		}

@@ -96,7 +96,7 @@ func certificate(ctx context.Context, x *identity.Exchange) (azcore.TokenCredent
 	if err != nil && !errors.Is(err, textfile.ErrEncoding) { // PKCS #12 is binary
 		return nil, fmt.Errorf("cannot read the certificate: %w", err)
 	}
-	data, err := pemfile.Read(path)
+	data, err := pemfile.Read(os.ReadFile, path)
 	if err != nil {
 		return nil, err
 	}

@@ -126,7 +126,7 @@ func readKey(c *sdk.Config) (*rsa.PrivateKey, error) {
 	if keyProperty(c) == privateKeyKey {
 		return hosted.ParseRSAKey(c.Text(privateKeyKey), password)
 	}
-	b, err := pemfile.Read(file)
+	b, err := pemfile.Read(os.ReadFile, file)
 	if err != nil {
 		return nil, err
 	}
