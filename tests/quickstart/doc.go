@@ -13,4 +13,6 @@
 //     same package name form one package, and its tests are run.
 //   - A block with a file name after its language, such as "go main.go", is saved
 //     under that name for the shell blocks that follow.
+//
+// The Go examples in the manual of the latest release must also compile and run unchanged. See released_test.go.
 package quickstart

@@ -53,11 +53,17 @@ func manualPages(t *testing.T) (root string, pages map[string]string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return root, pagesIn(t, root)
+}
+
+// pagesIn is like manualPages for any source tree.
+func pagesIn(t *testing.T, root string) map[string]string {
+	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(root, "docs", "how-to", "*.md"))
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("found no how-to pages: %v", err)
 	}
-	pages = map[string]string{}
+	pages := map[string]string{}
 	for _, path := range append(paths, filepath.Join(root, "docs", "tutorial.md")) {
 		text, err := os.ReadFile(path)
 		if err != nil {
@@ -65,7 +71,7 @@ func manualPages(t *testing.T) (root string, pages map[string]string) {
 		}
 		pages[filepath.Base(path)] = string(text)
 	}
-	return root, pages
+	return pages
 }
 
 // TestManual runs the shell blocks of each page against a new node. Each section
@@ -292,6 +298,11 @@ func (s *session) run(t *testing.T, section string) {
 func TestManualGoExamples(t *testing.T) {
 	t.Parallel()
 	root, pages := manualPages(t)
+	testGoBlocks(t, root, pages)
+}
+
+// testGoBlocks tests the Go blocks of pages against a source tree. It returns the directory of their module.
+func testGoBlocks(t *testing.T, root string, pages map[string]string) string {
 	dir := t.TempDir()
 	for name, text := range pages {
 		for i, block := range codeBlock.FindAllStringSubmatch(text, -1) {
@@ -306,12 +317,20 @@ func TestManualGoExamples(t *testing.T) {
 			writeFile(t, filepath.Join(dir, strings.TrimSuffix(name, ".md"), clause[1], file), block[3])
 		}
 	}
-	for _, args := range [][]string{{"mod", "init", "examples"}, {"work", "init", ".", root}, {"test", "-vet=off", "./..."}} {
-		cmd := exec.CommandContext(t.Context(), "go", args...)
-		cmd.Dir, cmd.Env = dir, goEnv()
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("go %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
+	runGo(t, dir, "mod", "init", "examples")
+	runGo(t, dir, "work", "init", ".", root)
+	runGo(t, dir, "test", "-vet=off", "./...")
+	return dir
+}
+
+func runGo(t *testing.T, dir string, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "go", args...)
+	cmd.Dir = dir
+	cmd.Env = goEnv()
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("go %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 }
 
