@@ -117,7 +117,12 @@ func (s *system) run(input, line string) string {
 // try is like run, but returns a failure.
 func (s *system) try(input, line string) (string, error) {
 	cmd := exec.CommandContext(s.ctx, s.binary, strings.Fields(line)...)
-	cmd.Env = append(os.Environ(), "MOLDAU_BROKERS="+s.node.Kafka)
+	cmd.Env = os.Environ()
+	if s.node != nil {
+		cmd.Env = append(cmd.Env, "MOLDAU_BROKERS="+s.node.Kafka)
+	} else { // a secured cluster has a saved context, and its 21 processes share one machine
+		cmd.Args = append(cmd.Args, "--timeout", "1m")
+	}
 	if s.registry != nil {
 		cmd.Env = append(cmd.Env, "MOLDAU_REGISTRY="+s.registry.URL, "MOLDAU_CONNECT="+s.connect.URL)
 	}

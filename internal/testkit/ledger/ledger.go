@@ -38,6 +38,8 @@ type Options struct {
 	Slowdown int
 	// Follow adds a consumer at the end of the logs. The records that it has read must also stay.
 	Follow bool
+	// Security holds the options with which the clients connect and authenticate.
+	Security []kgo.Opt
 }
 
 // Totals counts the operations of a ledger.
@@ -175,7 +177,7 @@ func (l *Ledger) newClient(options ...kgo.Opt) *kgo.Client {
 			l.locked(func() { l.book.violations.add(ReportedLoss, "the producer of %v", partitionID{topic, index}) })
 		}),
 	}
-	client, err := kgo.NewClient(append(common, options...)...)
+	client, err := kgo.NewClient(slices.Concat(common, l.options.Security, options)...)
 	if err != nil {
 		panic(err) // only invalid options cause an error
 	}
