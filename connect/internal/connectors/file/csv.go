@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -56,18 +57,23 @@ func readHeader(c *sdk.Config, text string, newline byte, whole, fresh bool) (*c
 			choices, text = hint, text[end:]
 		}
 	}
-	if given := separatorOf(c.Text("csv.separator")); given != "" {
-		choices = given
-	}
-	rows, first, rest := bestFit(choices, text, newline, whole)
+	given := separatorOf(c.Text("csv.separator"))
+	rows, first, rest := bestFit(cmp.Or(given, choices), text, newline, whole)
 	if first == nil {
 		return nil, "", nil
+	}
+	if given == "" && isSpaced(rows.header) {
+		rows.spaced = true
+		rows.header, rest = rows.nextRow(text, false)
+		if rows.header == nil { // a quote after a space is not closed yet
+			return nil, "", nil
+		}
 	}
 	line := strings.Count(strings.TrimRight(start[:len(start)-len(rest)], "\r\n"), string(newline)) + 1
 	if slices.ContainsFunc(rows.header, func(name string) bool { return !utf8.ValidString(name) }) {
 		return nil, "", fmt.Errorf("line %d: %w", line, errEncoding)
 	}
-	if fresh && !c.Given("csv.skip.lines") && isTitle(rows, rest, choices) {
+	if fresh && !c.Given("csv.skip.lines") && isTitle(rows, rest, cmp.Or(given, choices)) {
 		return nil, "", fmt.Errorf("line %d looks like a title, not a header: set csv.skip.lines to the number of lines above the header, or to 0 if this line is the header", line)
 	}
 	if fresh && !c.Given("csv.skip.lines") && isUpperHeader(rows, rest) {
@@ -88,10 +94,6 @@ func bestFit(choices, text string, newline byte, whole bool) (rows *csvRows, fir
 		try := &csvRows{separator: string(separator), newline: newline}
 		var below string
 		try.header, below = try.nextRow(text, false)
-		try.spaced = isSpaced(try.header)
-		if try.spaced {
-			try.header, below = try.nextRow(text, false)
-		}
 		row, _ := try.nextRow(below, whole)
 		score := filled(try.header)
 		if score > 1 && len(row) == len(try.header) {

@@ -133,6 +133,14 @@ func TestAsSaved(t *testing.T) {
 	}
 }
 
+func TestExplicitSeparatorKeepsSpaces(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a.csv")
+	save(t, path, "id, name\n1, Ann\n", 0)
+	if got := once(bench(t, path, "format=csv", "csv.separator=,")); got != `{"id":"1","name":" Ann"}` {
+		t.Errorf("got %s", got)
+	}
+}
+
 // TestWrongFiles checks that errors name the line and the remedy, that the preceding rows are
 // delivered, and that errors.tolerance skips an invalid row.
 func TestWrongFiles(t *testing.T) {
