@@ -38,8 +38,9 @@ func TestCommitsWithoutABodyAreReported(t *testing.T) {
 				change broker/a.go bare
 				change broker/a.go explained "The reason."
 				change broker/a.go "fixup! explained"
-				change console/a.js signed "Signed-off-by: Test <test@example.com>"`,
-			want: []string{"bare", "signed"},
+				change console/a.js signed "Signed-off-by: Test <test@example.com>"
+				change console/a.js tagged "Change-Id: I123"`,
+			want: []string{"bare", "signed", "tagged"},
 		},
 		"no product code": {
 			commands: `git switch -qc topic
