@@ -52,7 +52,7 @@ func (m *Machine) RaiseLevel(voters []int32) []metarecord.Record {
 // request comes from a broker of an older release, which could misread or ignore its records.
 func (m *Machine) rejectOutdated(req kmsg.Request) kmsg.Response {
 	message := fmt.Sprintf("Controller %d runs a version that requires cluster level %d. "+
-		"Start it with its previous version, or stop all nodes and start them with the new version.",
+		"Start it with version 0.5.0, or stop all nodes and start them with the new version.",
 		m.cfg.NodeID, metaimage.LevelOldest)
 	return ErrorReply(req, kafka.ErrUnsupportedVersion, message)
 }

@@ -85,9 +85,9 @@ func (WaitingForLevel) Level() slog.Level { return slog.LevelWarn }
 
 // Attrs implements event.Event.
 func (e WaitingForLevel) Attrs() []slog.Attr {
-	remedy := "stop those nodes and start them with this version; if one cannot start now, list its ID in " +
-		"moldau.upgrade.absent.nodes on all controllers; for a rolling upgrade, first upgrade all nodes to 0.5.0 " +
-		"and run: moldau cluster finalize --level 4"
+	remedy := "stop those nodes and start them with this version; if one is lost or cannot start now, " +
+		"list its ID in moldau.upgrade.absent.nodes on all controllers; for a rolling upgrade, " +
+		"first run 0.5.0 on all nodes, including this one, and then: moldau cluster finalize --level 4"
 	if e.Nodes == "" {
 		remedy = "if other nodes run version 0.5.0, run: moldau cluster finalize --level 4; otherwise start " +
 			"every voter, or list it in moldau.upgrade.absent.nodes on all controllers"

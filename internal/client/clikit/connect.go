@@ -159,7 +159,9 @@ func ReadPassword(file string) (string, error) {
 	}
 	text, err := textfile.Decode(b)
 	if err != nil {
-		return "", fmt.Errorf("read the password: %s: %w", file, err)
+		const remedy = "if a version before 0.6.0 has set a password from this file, " +
+			"pass its unchanged bytes in MOLDAU_PASSWORD, and change the password"
+		return "", fmt.Errorf("read the password: %s: %w; %s", file, err, remedy)
 	}
 	line, _, _ := strings.Cut(text, "\n")
 	if line = strings.TrimSuffix(line, "\r"); line == "" {

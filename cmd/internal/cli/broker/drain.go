@@ -20,6 +20,9 @@ import (
 	"github.com/moldau/moldau/internal/client/clikit"
 )
 
+// errCannotDrain matches the error for replicas that have no destination or no leader to copy from.
+var errCannotDrain = errors.New("cannot drain")
+
 // drainRoundsMax limits how often a drain plans again because replicas have arrived during a round.
 const drainRoundsMax = 10
 
@@ -150,14 +153,14 @@ func (d *drain) plan(ctx context.Context) ([]moves.Move, error) {
 		return nil, err
 	}
 	if err := checkVisible(ctx, d.client, sample.Cluster, d.ids); err != nil {
-		return nil, fmt.Errorf("cannot drain: %w", err)
+		return nil, fmt.Errorf("%w: %w", errCannotDrain, err)
 	}
 	plan, err := balance.DrainPlan(sample.Cluster, d.ids, balance.Options{DiskLimit: d.diskLimit})
 	if err == nil && len(plan) == 0 {
 		err = d.checkEmpty(ctx, sample.Cluster)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot drain: %w", err)
+		return nil, fmt.Errorf("%w: %w", errCannotDrain, err)
 	}
 	return plan, nil
 }

@@ -81,6 +81,8 @@ func printRecovery(a *clikit.App, plan *broker.RecoveryPlan) {
 	if plan.Unidentified {
 		a.Printlnf("warning: execute the recovery on only one voter; " +
 			"below cluster level 4, nodes cannot detect a second recovery, and would lose changes")
+		a.Printlnf("the node will wait until all brokers have started with this version; " +
+			"list the lost brokers in moldau.upgrade.absent.nodes")
 	}
 	if len(plan.Tiered) > 0 {
 		a.Printlnf("the object store may have uploads that this metadata misses, and consumers get errors at their offsets; after the recovery, run: moldau store rebuild %s", strings.Join(plan.Tiered, " "))
