@@ -186,6 +186,9 @@ func continueRecoveredQuorum(t *testing.T, r release) {
 		cluster.KillAll()
 
 		s.binary = currentBinary(t)
+		if r != latest { // otherwise node 1 would wait for the upgrade of the other brokers
+			cluster.Set(1, node.SetFlags("moldau.upgrade.absent.nodes=2,3")...)
+		}
 		must(t, cluster.Switch(1, s.binary))
 		must(t, cluster.Switch(2, s.binary))
 		s.expect("config describe broker", "moldau.retention.paused true")
