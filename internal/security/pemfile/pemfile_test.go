@@ -17,7 +17,7 @@ func TestSavedFiles(t *testing.T) {
 		"text between blocks": "subject=Z\xfcrich\n" + a + "\n-----\n" + b,
 		"an incomplete block": plain + "-----BEGIN C-----\nYw==\n",
 	} {
-		text, err := ReadWith(func(string) ([]byte, error) { return []byte(raw), nil }, "f")
+		text, err := Read(func(string) ([]byte, error) { return []byte(raw), nil }, "f")
 		if got := string(clean(text)); got != plain || err != nil {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
