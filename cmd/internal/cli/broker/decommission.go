@@ -33,8 +33,8 @@ If it is still running, it registers again: stop it, and run the command again.`
 		d.ids = slices.DeleteFunc(ids, func(id int32) bool { return slices.Contains(controllers, id) })
 		if len(d.ids) > 0 {
 			if err := d.run(ctx); err != nil {
-				return clikit.Hint(err, errCannotDrain, "add a broker first, or if the broker is lost for good, "+
-					"give up its replicas with: moldau kafka-cluster unregister --bootstrap-server ADDRESS --id ID")
+				return clikit.Hint(err, errCannotDrain, "add a broker first, or if the broker is lost, "+
+					"abandon its replicas with: moldau kafka-cluster unregister --bootstrap-server ADDRESS --id ID")
 			}
 		}
 		if *d.dryRun {
