@@ -45,5 +45,3 @@ func Read(data []byte, whole bool) (f File, err error) {
 	}
 	return f, err
 }
-
-func lineAt(data []byte, at int) int { return 1 + bytes.Count(data[:at], []byte("\n")) }
