@@ -130,7 +130,7 @@ func (r *Restorer) restoreRecords(ctx context.Context) ([]metarecord.Record, err
 	}
 	img, _, err := restore.Load(ctx, cut, keys)
 	if err != nil {
-		return nil, restore.AdviseEarlier(cut.Point, err)
+		return nil, restore.AdviseEarlier(ctx, r.source, cut.Point, err)
 	}
 	if r.cfg.Store == nil && slices.Contains(brokers, r.cfg.Settings.NodeID) && restore.HasTiered(img) {
 		return nil, restore.ErrNoStore

@@ -44,7 +44,7 @@ func (s *Service) makePlan(ctx context.Context, r backupapi.PlanRequest) (plan b
 	if err == nil {
 		plan, err = snapshot.Plan(ctx, r.Topic, r.Groups)
 	}
-	return plan, adviseEarlier(point, err)
+	return plan, s.adviseEarlier(point, err)
 }
 
 // selectPoint returns the restore point of a request. A topic can be absent before and after any
@@ -74,7 +74,7 @@ func (s *Service) selectPoint(ctx context.Context, r backupapi.PlanRequest) (bac
 			return nil
 		})
 		for i := 0; err == nil && i < len(chunk); i++ {
-			err = adviseEarlier(chunk[i], failed[i])
+			err = s.adviseEarlier(chunk[i], failed[i])
 			if found[i] {
 				return chunk[i], nil
 			}
@@ -120,16 +120,17 @@ func (s *Service) read(r backupapi.Read) (b backupapi.Batches, err error) {
 	if err != nil && s.expired(r.Point) {
 		err = errors.Join(errExpired, err)
 	}
-	return b, adviseEarlier(r.Point, err)
+	return b, s.adviseEarlier(r.Point, err)
 }
 
 // adviseEarlier adds the remedy to err if a restore point is damaged.
-func adviseEarlier(point backupapi.Point, err error) error {
+func (s *Service) adviseEarlier(point backupapi.Point, err error) error {
 	if !archive.Damaged(err) {
 		return err
 	}
-	return fmt.Errorf("the restore point at %s is damaged: %w: put an intact version of the object back, "+
-		"or restore an earlier restore point, for example with --at %d", point.Time(), err, point.TimeMs-1)
+	points, listErr := s.list()
+	remedy := restore.Remedy(point, points, listErr)
+	return fmt.Errorf("the restore point at %s is damaged: %w: %s", point.Time(), err, remedy)
 }
 
 // unfinishedRestores returns the topics that are being restored, and the lowest sequence number of

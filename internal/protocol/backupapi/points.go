@@ -172,3 +172,27 @@ func NewestWhole(points []Point, sequence int64) (p Point, ok bool) {
 	}
 	return Point{}, false
 }
+
+// earlierWhole returns the newest whole point that precedes a point, and that its own time selects. Only the
+// sequence numbers give the order, because a clock may have been set back.
+func earlierWhole(points []Point, point Point) (earlier Point, ok bool) {
+	for _, p := range slices.Backward(points) {
+		if !p.Whole() || p.Sequence >= point.Sequence {
+			continue
+		}
+		selected, err := Newest(points, p.TimeMs)
+		if err == nil && selected == p {
+			return p, true
+		}
+	}
+	return Point{}, false
+}
+
+// AdviseEarlier returns the end of a sentence that names the alternative to a point.
+func AdviseEarlier(points []Point, point Point) string {
+	earlier, ok := earlierWhole(points, point)
+	if !ok {
+		return "no whole restore point precedes it"
+	}
+	return "or use --at " + earlier.Time() + " for the preceding whole restore point"
+}

@@ -59,7 +59,7 @@ func Select(ctx context.Context, a *archive.Archive, atMs int64, allowPartial bo
 	}
 	cut, err := a.Open(ctx, point)
 	if err != nil {
-		return nil, AdviseEarlier(point, err)
+		return nil, AdviseEarlier(ctx, a, point, err)
 	}
 	if !point.Partial || allowPartial {
 		return cut, nil
@@ -69,18 +69,25 @@ func Select(ctx context.Context, a *archive.Archive, atMs int64, allowPartial bo
 	if len(cut.Missing) > named {
 		missing += " and others"
 	}
-	choice := "no whole restore point precedes it"
-	if whole, ok := backupapi.NewestWhole(points, point.Sequence); ok {
-		choice = "or use --at " + whole.Time() + " for the newest whole restore point"
-	}
+	choice := backupapi.AdviseEarlier(points, point)
 	return nil, fmt.Errorf("the restore point at %s is partial and has an older state of %s: restore it with --allow-partial, %s", point.Time(), missing, choice)
 }
 
 // AdviseEarlier adds the remedy to err if the index of a restore point is damaged.
-func AdviseEarlier(point backupapi.Point, err error) error {
+func AdviseEarlier(ctx context.Context, a *archive.Archive, point backupapi.Point, err error) error {
 	if !archive.Damaged(err) {
 		return err
 	}
-	return fmt.Errorf("the index of the restore point at %s is damaged: %w: put an intact version of the object back, "+
-		"or select an earlier restore point, for example with --at %d", point.Time(), err, point.TimeMs-1)
+	points, listErr := a.Points(ctx)
+	return fmt.Errorf("the index of the restore point at %s is damaged: %w: %s",
+		point.Time(), err, Remedy(point, points, listErr))
+}
+
+// Remedy returns the remedy for a damaged restore point. points and listErr are the result of listing the points.
+func Remedy(point backupapi.Point, points []backupapi.Point, listErr error) string {
+	choice := "or select an earlier restore point from moldau backup list"
+	if listErr == nil {
+		choice = backupapi.AdviseEarlier(points, point)
+	}
+	return "put an intact version of the object back, " + choice
 }
