@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
@@ -63,7 +64,7 @@ func TestLostStoreSuspendsLocalRetention(t *testing.T) {
 	w.wantRecords(0, 65)
 }
 
-func TestOnlyALossSuspendsLocalRetention(t *testing.T) {
+func TestOutageSuspendsLocalRetention(t *testing.T) {
 	for _, cause := range []error{simstore.ErrUnavailable, object.ErrDenied, object.ErrNoBucket} {
 		t.Run(fmt.Sprint(cause), func(t *testing.T) {
 			w := newTierWorld(t)
@@ -73,12 +74,35 @@ func TestOnlyALossSuspendsLocalRetention(t *testing.T) {
 			w.alterTopic("local.retention.bytes=0")
 			if cause == object.ErrNoBucket {
 				w.bucket.fail(simstore.ErrUnavailable) // an outage does not end the loss
-				w.wantSegmentsKept("lost")
-				w.bucket.inject(nil)
 			}
+			w.wantSegmentsKept("witness")
+			w.bucket.inject(nil)
 			w.awaitOffset(replica.TimestampEarliestLocal, 60)
+			w.wantUnconfirmedRemovals(0)
 		})
 	}
+}
+
+func (w *tierWorld) wantUnconfirmedRemovals(want int) {
+	w.t.Helper()
+	var metrics observe.Snapshot
+	w.nodes[1].broker.Snapshot(&metrics)
+	logged := w.nodes[1].events.count("tier-unconfirmed-segments-removed")
+	if logged != want || metrics.Tier.UnconfirmedRemovals != uint64(want) {
+		w.t.Errorf("%d removals are logged and %d counted, want %d", logged, metrics.Tier.UnconfirmedRemovals, want)
+	}
+}
+
+// Records that are written during the outage stay, and only the removal without a check is reported.
+func TestFullDiskRemovesCommittedUploadsDuringAnOutage(t *testing.T) {
+	w := newTierWorld(t)
+	w.fillBothTiers()
+	w.bucket.fail(simstore.ErrUnavailable)
+	w.eventually("the report", func() bool { return w.nodes[1].events.has("store-unavailable") })
+	w.write(65, 95)
+	w.awaitRemovalOfEarlierSegments(true)
+	w.wantOffset(replica.TimestampEarliestLocal, 60)
+	w.wantUnconfirmedRemovals(1)
 }
 
 // awaitRemovalOfEarlierSegments waits until the segments below offset 20 are gone. It may keep the disk nearly full.

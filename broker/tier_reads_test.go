@@ -143,6 +143,9 @@ func TestTierMetricsMove(t *testing.T) {
 		if name == "moldau_tier_set_aside_objects" { // see TestRebuildSetsOnlyCopyAside
 			continue
 		}
+		if name == "moldau_tier_unconfirmed_removals_total" { // see TestFullDiskRemovesCommittedUploadsDuringAnOutage
+			continue
+		}
 		if isTierMetric(name) && len(m.seen[name]) < 2 {
 			t.Errorf("%s never moved: %v", name, m.seen[name])
 		}

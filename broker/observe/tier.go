@@ -6,6 +6,7 @@ type Tier struct {
 	CacheHits, CacheMisses uint64
 	CacheBytes             int64
 	Damaged                uint64 // reads that found a missing or corrupt object
+	UnconfirmedRemovals    uint64 // of uploaded segments from a nearly full disk, during an outage
 	Requests               []StoreRequests
 	Topics                 []TierTopic
 	Disks                  []TierDisk
@@ -48,6 +49,9 @@ func (e emitter) tier(t *Tier) {
 	e.counter("moldau_tier_cache_misses_total", "Reads of tiered records that waited for the object store.", t.CacheMisses)
 	e.gauge("moldau_tier_cache_bytes", "Memory used by cached tiered records.", float64(t.CacheBytes))
 	e.counter("moldau_tier_damaged_reads_total", "Reads that failed because an object is missing or corrupt.", t.Damaged)
+	e.counter("moldau_tier_unconfirmed_removals_total",
+		"Times that a nearly full disk removed uploaded segments while the object store could not confirm them.",
+		t.UnconfirmedRemovals)
 	for _, x := range t.Topics[:min(len(t.Topics), topicsShownMax)] {
 		l := []string{"topic", x.Name}
 		e.gauge("moldau_tier_local_bytes", "Size on disk of the tiered partitions that this broker leads.", float64(x.LocalBytes), l...)

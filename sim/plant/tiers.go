@@ -89,7 +89,9 @@ func Directed() []Plant {
 		{
 			Name: "full-disk-removes-only-copy", By: []string{"TestLostObjectKeepsItsSegmentBeforeTheFirstTick"},
 			About: "a full disk removes the segment of a lost object before the shard has limited such removals",
-			Edits: []Edit{{"broker/partition/shard/tier.go", "Handle.FreeSpace", "s.updateKept(h)", ""}},
+			Edits: []Edit{{
+				"broker/partition/shard/tier.go", "Handle.FreeSpace", "h.machine.KeepUploaded(keepFrom())", "",
+			}},
 		},
 		{
 			Name: "tier-load-ends-with-fetch", By: []string{"TestTierLoadOutlivesItsFetch"},

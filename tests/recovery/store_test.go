@@ -93,7 +93,6 @@ func lostStore(s *scenario) {
 	c := s.primary()
 	c.backUp()
 	s.eachObject("", 0, s.deleteObject)
-	c.step("topic alter")
 	c.write(3)
 	restart := s.next("moldau start")
 	for _, h := range c.hosts {

@@ -58,6 +58,7 @@ func Tier(s *observe.Snapshot, service *tier.Service) {
 	reader, client := service.Reader(), stats.Client
 	t := &observe.Tier{
 		Up: !stats.Down, CacheHits: reader.Hits.Load(), CacheMisses: reader.Misses.Load(), CacheBytes: reader.CachedBytes(), Damaged: reader.Damaged.Load(),
+		UnconfirmedRemovals: stats.UnconfirmedRemovals,
 	}
 	count := func(operation string, c *remote.Counters) {
 		t.Requests = append(t.Requests, observe.StoreRequests{Operation: operation, Requests: c.Requests.Load(), Errors: c.Errors.Load(), Bytes: c.Bytes.Load()})

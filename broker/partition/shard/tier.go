@@ -56,11 +56,18 @@ func (m *step) on(s *Shard) {
 	}
 }
 
-// FreeSpace makes a tiered replica remove its closed segments that are in the object store.
-func (h *Handle) FreeSpace() {
+// FreeSpace makes a tiered replica remove its closed segments that are in the object store. The shard calls
+// both functions, which must not block. keepFrom replaces Config.KeepsUploaded for this step, and removed receives the
+// offsets [from, to) that have left the disk, if there are any.
+func (h *Handle) FreeSpace(keepFrom func() int64, removed func(from, to int64)) {
 	h.shard.in.Put(&step{h, func(s *Shard) {
-		s.updateKept(h)
+		from := h.machine.Status().LocalStart
+		h.machine.KeepUploaded(keepFrom())
 		h.machine.FreeSpace(&s.ready)
+		to := h.machine.Status().LocalStart
+		if to > from {
+			removed(from, to)
+		}
 	}})
 }
 

@@ -54,8 +54,8 @@ func (s *Service) diskLoop() {
 			continue
 		}
 		for _, h := range s.cfg.Manager().InOrder() {
-			if h.Settings().Tiered && s.nearlyFull(h.Dir()) && s.mayFreeSpace(h) {
-				h.FreeSpace()
+			if h.Settings().Tiered && s.nearlyFull(h.Dir()) {
+				s.freeSpace(h)
 			}
 		}
 	}

@@ -100,6 +100,28 @@ func (e RecordsLost) Attrs() []slog.Attr {
 	return []slog.Attr{slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Int64("from", e.From), slog.Int64("to", e.To)}
 }
 
+// UnconfirmedRemoved reports that a nearly full disk has removed the uploaded offsets in [From, To) while the store
+// could not confirm their objects.
+type UnconfirmedRemoved struct {
+	Topic     string
+	Partition int32
+	From, To  int64
+}
+
+// Kind implements event.Event.
+func (UnconfirmedRemoved) Kind() string { return "tier-unconfirmed-segments-removed" }
+
+// Level implements event.Event.
+func (UnconfirmedRemoved) Level() slog.Level { return slog.LevelWarn }
+
+// Attrs implements event.Event.
+func (e UnconfirmedRemoved) Attrs() []slog.Attr {
+	return []slog.Attr{
+		slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)),
+		slog.Int64("from", e.From), slog.Int64("to", e.To),
+	}
+}
+
 // CompactedLogsJoined reports that a compacted log continues the objects of an earlier leader at Offset.
 type CompactedLogsJoined struct {
 	Topic     string

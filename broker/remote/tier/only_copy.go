@@ -63,25 +63,47 @@ func withKeptSegments(err error) error {
 	return fmt.Errorf("%w. Local retention is suspended, because the disks may have the only copy of uploaded records", err)
 }
 
-// KeepsUploaded returns the offset from which a leader must keep the segments that it has uploaded. It
-// does not block.
+// KeepsUploaded returns the offset from which a leader must keep the segments that it has uploaded,
+// because the store has not confirmed their objects. It does not block.
 func (s *Service) KeepsUploaded(h *shard.Handle) int64 {
-	switch f := s.losses.findingsOf(h); {
-	case s.losses.current.Load() || f.confirmed != s.losses.count():
+	f := s.losses.findingsOf(h)
+	if s.losses.current.Load() || f.confirmed != s.losses.count() {
 		return 0
-	case s.down.Load() && !f.missing: // nothing can be checked, and the disks need the space
-		return math.MaxInt64
-	default:
-		return f.checkedTo
 	}
+	return f.checkedTo
 }
 
-// mayFreeSpace reports whether a replica on a nearly full disk may remove its uploaded segments.
-func (s *Service) mayFreeSpace(h *shard.Handle) bool {
-	if p := s.cfg.Image().Partition(h.ID); p != nil && p.Leader == s.cfg.NodeID {
-		return s.KeepsUploaded(h) > 0
+// keepsOnFullDisk is like KeepsUploaded for a nearly full disk. Nothing can be checked during an outage,
+// and a full disk would stop all writes. Only a known loss then keeps a segment whose upload was committed.
+func (s *Service) keepsOnFullDisk(h *shard.Handle) int64 {
+	f := s.losses.findingsOf(h)
+	knownLoss := s.losses.current.Load() || f.confirmed != s.losses.count() || f.missing
+	if s.down.Load() && !knownLoss {
+		return math.MaxInt64
 	}
-	return !s.losses.current.Load()
+	return s.KeepsUploaded(h)
+}
+
+// freeSpace makes a replica on a nearly full disk remove its uploaded segments, if it may.
+func (s *Service) freeSpace(h *shard.Handle) {
+	p := s.cfg.Image().Partition(h.ID)
+	leads := p != nil && p.Leader == s.cfg.NodeID
+	if s.losses.current.Load() || (leads && s.keepsOnFullDisk(h) == 0) {
+		return
+	}
+	var outage bool // only the shard uses it
+	keepFrom := func() int64 {
+		limit := s.keepsOnFullDisk(h)
+		outage = limit == math.MaxInt64 || s.down.Load() // a follower ignores the limit
+		return limit
+	}
+	h.FreeSpace(keepFrom, func(from, to int64) {
+		from = max(from, s.KeepsUploaded(h))
+		if outage && from < to {
+			s.unconfirmedRemovals.Add(1)
+			s.cfg.Events.Emit(UnconfirmedRemoved{Topic: h.Topic, Partition: h.ID.Partition, From: from, To: to})
+		}
+	})
 }
 
 func (c *scheduler) publishFindings() {

@@ -43,6 +43,9 @@ type Service struct {
 	// down reports that the last verification failed.
 	down atomic.Bool
 
+	// unconfirmedRemovals counts the events UnconfirmedRemoved.
+	unconfirmedRemovals atomic.Uint64
+
 	losses   losses
 	rebuilds rebuilds
 

@@ -17,6 +17,8 @@ type Stats struct {
 	Client *remote.Client
 	Topics []TopicStats // sorted by name
 	Disks  []DiskStats
+	// UnconfirmedRemovals counts the events UnconfirmedRemoved.
+	UnconfirmedRemovals uint64
 }
 
 // TopicStats describes the tiered partitions of one topic that this broker leads.
@@ -34,7 +36,7 @@ type TopicStats struct {
 
 // Stats returns a snapshot. ok is false if neither the node nor a topic uses a store.
 func (s *Service) Stats() (stats Stats, ok bool) {
-	stats = Stats{Down: s.down.Load(), Client: s.client}
+	stats = Stats{Down: s.down.Load(), Client: s.client, UnconfirmedRemovals: s.unconfirmedRemovals.Load()}
 	if topics := s.topics.Load(); topics != nil {
 		stats.Topics = *topics
 	}

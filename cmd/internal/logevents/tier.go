@@ -8,7 +8,7 @@ func tierEvents() []Event {
 			Name:  "store-unavailable",
 			Level: "WARN, or ERROR if the configuration is the cause",
 			Meaning: "The broker cannot use the object store, so uploads and deletions pause. Writes, replication and reads of " +
-				"local records continue. If the bucket or the cluster's marker is missing, the local retention is suspended.",
+				"local records continue. The local retention is suspended.",
 			Attrs:  []Attr{store, cause},
 			Action: "Follow the remedy in the error, or restore the store. `moldau_tier_disk_seconds_left` shows how long the disks will last.",
 		},
@@ -40,6 +40,16 @@ func tierEvents() []Event {
 				"the object store nor on the leader. Consumers skip these offsets. Older and newer records remain readable.",
 			Attrs:  []Attr{topic, partition, {"from", "the first lost offset"}, {"to", "the offset after the last lost offset"}},
 			Action: "Write the lost records again if their source still has them.",
+		},
+		{
+			Name:  "tier-unconfirmed-segments-removed",
+			Level: "WARN",
+			Meaning: "A disk is 80% full while the object store is unavailable. The broker has removed segments " +
+				"whose upload was committed, although it could not check that their objects still exist.",
+			Attrs: []Attr{
+				topic, partition, {"from", "the first removed offset"}, {"to", "the offset after the last removed one"},
+			},
+			Action: "See [Tiered storage](../how-to/tiered-storage.md#the-store-is-unavailable).",
 		},
 		{
 			Name:  "tier-compacted-logs-joined",
