@@ -71,6 +71,8 @@ type Config struct {
 	Shards int
 	// Store is the object store that moldau.store.url names, or nil if the node has none.
 	Store object.Store
+	// BundleStore is the object store that moldau.replication.store.url names, or nil if the bundles use Store.
+	BundleStore object.Store
 	// MasterKey is the master key that moldau.encryption.key names, or nil if the node has none.
 	MasterKey MasterKey
 	// Restore, if not nil, builds a new cluster from a backup.

@@ -43,6 +43,8 @@ type cluster struct {
 	clocks map[int32]*wrongClock
 	tuning tune.Params
 	store  object.Store // nil for none
+	// bundleStore, if not nil, returns a node's separate store for bundles.
+	bundleStore func(id int32) object.Store
 	// properties apply to every node.
 	properties []config.Property
 	// masters holds the master keys of the nodes that have one.
@@ -111,8 +113,12 @@ func (c *cluster) begin(id int32, properties ...config.Property) *node {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	var bundles object.Store
+	if c.bundleStore != nil {
+		bundles = c.bundleStore(id)
+	}
 	n := newNode(c.t, c.seed+1000*uint64(uint32(id)), broker.Config{
-		Settings: settings, FS: fsys, Network: network, Clock: clk,
+		Settings: settings, FS: fsys, Network: network, Clock: clk, BundleStore: bundles,
 		Shards: 1, Tuning: c.tuning, Store: c.store, MasterKey: c.masters[id], Restore: c.restore, Notice: c.notice, Security: c.security,
 	})
 	n.net = c.net

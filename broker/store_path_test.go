@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/partition/relay/bundle"
 	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/zones"
 )
@@ -23,7 +24,7 @@ const (
 	bundleLifetime = 2 * time.Second
 )
 
-// zoned is a cluster of three nodes with racks and a slow store, on a virtual clock. Node 1 leads its topics.
+// zoned is a cluster with racks and a slow store, on a virtual clock. Node 1 leads its topics.
 type zoned struct {
 	*cluster
 	bucket  *testStore
@@ -45,10 +46,10 @@ func withZones(t *testing.T, racks string, test func(c *zoned), prepare ...func(
 		}
 		defer c.stopAll()
 		c.disturb(nil)
-		for id := int32(1); id <= 3; id++ {
+		for id := int32(1); int(id) <= len(racks); id++ {
 			c.start(id)
 		}
-		for id := int32(1); id <= 3; id++ {
+		for id := int32(1); int(id) <= len(racks); id++ {
 			c.nodes[id].awaitReady()
 		}
 		test(c)
@@ -56,8 +57,15 @@ func withZones(t *testing.T, racks string, test func(c *zoned), prepare ...func(
 }
 
 func (c *zoned) start(id int32) *node {
-	return c.begin(id, config.Property{Name: "controller.quorum.voters", Value: threeVoters}, oneCoordinator,
-		config.Property{Name: "broker.rack", Value: c.racks[id-1 : id]}, config.Property{Name: "leader.imbalance.check.interval.seconds", Value: "1"})
+	properties := []config.Property{
+		{Name: "controller.quorum.voters", Value: threeVoters}, oneCoordinator,
+		{Name: "broker.rack", Value: c.racks[id-1 : id]}, {Name: "leader.imbalance.check.interval.seconds", Value: "1"},
+	}
+	if id > 3 {
+		properties = append(properties, config.Property{Name: "process.roles", Value: "broker"},
+			config.Property{Name: "listeners", Value: fmt.Sprintf("PLAINTEXT://n%d:9092", id)})
+	}
+	return c.begin(id, properties...)
 }
 
 func isBundle(name string) bool { return strings.Contains(name, "/bundles/") }
@@ -330,6 +338,47 @@ func TestStorePathWithRestarts(t *testing.T) {
 		pass(2 * bundle.OrphanFactor * bundleLifetime)
 		if len(c.bundles()) > 0 {
 			c.t.Errorf("the bundles %v remain", c.bundles())
+		}
+	})
+}
+
+func TestBundlesHaveTheirOwnStore(t *testing.T) {
+	var own *testStore
+	withZones(t, "abc", func(c *zoned) {
+		leftover := bundle.ID{CreatedMs: 1}.Name(c.nodes[1].broker.Image().ClusterID(), 1)
+		err := c.bucket.Client.Put(c.t.Context(), leftover, []byte("from before the change of the store"))
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		c.create("t", storePath)
+		c.awaitStore("t")
+		c.wantRecords("t")
+		if c.requests(simstore.Put) > 1 || len(own.Bucket.Names()) == 0 {
+			c.t.Errorf("the cluster's store has %v, and that of the bundles %v", c.bundles(), own.Bucket.Names())
+		}
+		pass(3 * bundleLifetime)
+		if len(c.bundles())+len(own.Bucket.Names()) > 0 {
+			c.t.Errorf("the bundles %v and %v remain", c.bundles(), own.Bucket.Names())
+		}
+	}, func(c *cluster) {
+		own = newTestStore()
+		c.bundleStore = func(int32) object.Store { return own }
+	})
+}
+
+func TestFailedDeletionsOfBundlesAreReported(t *testing.T) {
+	withZones(t, "abc", func(c *zoned) {
+		c.create("t", storePath)
+		c.bucket.fail(object.ErrDenied, simstore.Delete)
+		c.awaitStore("t")
+		pass(2 * bundleLifetime)
+		if !c.metrics(1).StorePath.DeletionsFail {
+			c.t.Error("the failure is not reported")
+		}
+		c.disturb(nil)
+		pass(2 * bundleLifetime)
+		if c.metrics(1).StorePath.DeletionsFail || len(c.bundles()) > 0 {
+			c.t.Errorf("the leader has %+v, and the bundles %v remain", c.metrics(1).StorePath, c.bundles())
 		}
 	})
 }

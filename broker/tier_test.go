@@ -230,6 +230,7 @@ func TestTierFreesANearlyFullDisk(t *testing.T) {
 	})
 	w.disks[1].SetCapacity(usage.Total)
 	w.wantRecords(0, 65)
+	w.wantUnconfirmedRemovals(0)
 }
 
 func TestTierServesShareGroups(t *testing.T) {

@@ -66,7 +66,8 @@ type Broker struct {
 	WorkingDir  string   // base of relative log directories, used to report absolute paths
 	MetadataDir string   // contains __cluster_metadata-0
 
-	StoreURL string // moldau.store.url; empty if the node has no object store
+	StoreURL       string // moldau.store.url; empty if the node has no object store
+	BundleStoreURL string // moldau.replication.store.url; empty if the bundles use StoreURL
 
 	SchemasTopic string // moldau.schema.registry.topic
 
@@ -244,6 +245,7 @@ func (b *Broker) fill(l Layers) {
 	b.ExclusiveAccounts = v("moldau.password.accounts.exclusive").Bool
 	b.ControllerPlain, b.ToControllersPlain = plain != "never", plain == "connect"
 	b.StoreURL = v("moldau.store.url").Text
+	b.BundleStoreURL = v(bundleStoreProperty).Text
 	b.SchemasTopic = v("moldau.schema.registry.topic").Text
 	b.HTTPListen = v("moldau.http.listen").Text
 	b.HTTPDiagnostics = v("moldau.http.diagnostics").Text

@@ -74,6 +74,9 @@ func crossCheck(layers Layers) (wrong []string) {
 	if threads, buffer := num("log.cleaner.threads"), num("log.cleaner.dedupe.buffer.size"); threads < 1 || buffer/threads <= cleanerBytesMin {
 		fail("log.cleaner.dedupe.buffer.size %d must exceed 1 MiB per cleaner thread, and log.cleaner.threads %d must be at least 1", buffer, threads)
 	}
+	if text(bundleStoreProperty) != "" && text("moldau.store.url") == "" {
+		fail("moldau.replication.store.url requires moldau.store.url: if there is only one store, set only the latter")
+	}
 	if ResolveBackup(layers).Enabled && layers.effective(table.byBroker["moldau.store.url"]).Text == "" {
 		fail("moldau.backup.enable requires moldau.store.url, such as s3://bucket/prefix or file:///path")
 	}

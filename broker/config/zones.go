@@ -2,6 +2,8 @@ package config
 
 import "github.com/moldau/moldau/internal/protocol/zones"
 
+const bundleStoreProperty = "moldau.replication.store.url"
+
 // zoneEntries returns the properties that reduce the traffic between racks.
 func zoneEntries() []Entry {
 	paths := oneOf{zones.PathNetwork, zones.PathStore}
@@ -12,6 +14,10 @@ func zoneEntries() []Entry {
 				"the store fails. It requires moldau.store.url and broker.rack."},
 		{Name: zones.PathProperty, Type: String, Scope: ScopeBroker, Default: value(zones.PathNetwork), Valid: paths, Dynamic: Cluster, Importance: Medium,
 			Doc: "The moldau.replication.path of new topics, except internal topics, the topics of services, and topics whose names start with an underscore. A change does not affect existing topics. In a properties file, it takes effect only on the controllers."},
+		{Name: bundleStoreProperty, Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium,
+			Doc: "A separate object store for the short-lived bundles of moldau.replication.path=store, such as a " +
+				"bucket without versioning or soft delete. It has the format of moldau.store.url, which it requires " +
+				"and defaults to. All brokers must use the same store."},
 		{Name: zones.LeaderRacksProperty, Type: List, Scope: ScopeTopic, Default: value(""), Dynamic: Cluster, Importance: Medium,
 			Doc: "The racks in which the topic's leaders should be, in any order. If no replica in those racks " +
 				"can lead, another replica does."},

@@ -60,7 +60,8 @@ func sample() *source {
 		Backup: Backup{Enabled: true, Age: 4 * time.Second, Interval: 10 * time.Second, UploadedBytes: 500, RetentionPaused: true},
 		StorePath: &StorePath{
 			Topics: []CrossRackTopic{{Name: "orders", NetworkBytes: 10, StoreBytes: 990, SmallBatchRate: 20}}, Active: true, PendingBytes: 64, Failures: 2,
-			Requests: []StoreRequests{{Operation: "put", Requests: 8, Errors: 1}}, Fallbacks: []Fallback{{Leader: 2, Seconds: 3}},
+			Requests:  []StoreRequests{{Operation: "put", Requests: 8, Errors: 1, Bytes: 990}},
+			Fallbacks: []Fallback{{Leader: 2, Seconds: 3}},
 		},
 		Tier: &Tier{
 			Up: true, CacheHits: 9, CacheMisses: 1, CacheBytes: 4096, Requests: []StoreRequests{{Operation: "put", Requests: 3, Errors: 1, Bytes: 700}},

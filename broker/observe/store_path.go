@@ -7,10 +7,12 @@ type StorePath struct {
 	Topics []CrossRackTopic
 	// Active is set if the broker has had a topic that replicates through the object store.
 	Active       bool
-	Requests     []StoreRequests // without bytes
+	Requests     []StoreRequests
 	PendingBytes int
 	Failures     uint64
 	Fallbacks    []Fallback
+	// DeletionsFail can be set without Active, because each broker deletes the bundles of stopped ones.
+	DeletionsFail bool
 }
 
 // CrossRackTopic counts the record bytes that this broker has sent to a topic's followers in other racks.
@@ -40,13 +42,19 @@ func (e emitter) storePath(s *StorePath) {
 			e.gauge("moldau_replication_store_small_batch_rate", "Recent batches per second of a topic that replicates through the store, if their average size is below 32 KiB.", t.SmallBatchRate, "topic", t.Name)
 		}
 	}
+	const name = "moldau_replication_store_"
+	if s.Active || s.DeletionsFail {
+		const help = "1 if the last attempt to find or delete expired bundles failed, otherwise 0."
+		e.gauge(name+"deletions_failing", help, boolValue(s.DeletionsFail))
+	}
 	if !s.Active {
 		return
 	}
-	const name = "moldau_replication_store_"
 	for _, r := range s.Requests {
 		e.counter(name+"requests_total", "Requests of replication to the object store.", r.Requests, "operation", r.Operation)
 		e.counter(name+"errors_total", "Requests of replication to the object store that failed.", r.Errors, "operation", r.Operation)
+		e.counter(name+"bytes_total", "Bytes of bundles that were uploaded or downloaded.",
+			r.Bytes, "operation", r.Operation)
 	}
 	e.gauge(name+"pending_bytes", "Memory used by the bundles that are being filled or uploaded.", float64(s.PendingBytes))
 	e.counter(name+"failures_total", "Fallbacks to the network and failed probes of this broker's followers.", s.Failures)

@@ -35,8 +35,8 @@ func zones() []Plant {
 			Edits: []Edit{{relay + "sender.go", "Sender.Probe", "x.grant.Attempt == x.probed", "x.probed > 0"}},
 		},
 		{
-			Name: "bundles-swept-once", About: "a broker forgets the bundles that it has uploaded since it found none",
-			Edits: []Edit{{relay + "upload.go", "Service.upload", "s.unswept.Store(true)", "s.unswept.Store(false)"}},
+			Name: "bundles-forgotten", About: "a broker forgets the bundles that it has uploaded",
+			Edits: []Edit{{relay + "upload.go", "Service.finish", "s.remember(now, u.id)", "_ = now"}},
 		},
 		{
 			Name: "leader-racks-not-restored", About: "the check for preferred leaders ignores the leader racks",

@@ -18,8 +18,11 @@ func StorePath(service *relay.Service, traffic *api.Stats, image func() *metaima
 	}
 	stats := service.Stats()
 	s := &observe.StorePath{Active: service.Active(), PendingBytes: stats.PendingBytes, Failures: stats.Failures}
+	s.DeletionsFail = stats.DeletionsFail
 	for _, r := range stats.Requests {
-		s.Requests = append(s.Requests, observe.StoreRequests{Operation: r.Operation, Requests: r.Requests, Errors: r.Errors})
+		s.Requests = append(s.Requests, observe.StoreRequests{
+			Operation: r.Operation, Requests: r.Requests, Errors: r.Errors, Bytes: r.Bytes,
+		})
 	}
 	for _, o := range stats.Outages {
 		s.Fallbacks = append(s.Fallbacks, observe.Fallback{Leader: o.Leader, Seconds: o.Lasted.Seconds()})

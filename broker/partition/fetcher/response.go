@@ -126,6 +126,8 @@ func (t *responseParser) responseTag(tag int, value kafka.Reader) {
 		t.probe = bundle.ReadReference(&value)
 	case extension.TagStoreUploads:
 		t.uploads = bundle.ReadUploads(&value)
+	case extension.TagStoreRanges:
+		t.uploads = bundle.ReadRanges(&value)
 	}
 	if value.Bad() {
 		t.r.Fail(value.Err())

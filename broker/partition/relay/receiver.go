@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -146,14 +147,24 @@ func (r *Receiver[T]) publish(failure error) {
 	}
 }
 
+// download requests all ranges of a bundle concurrently.
 func (r *Receiver[T]) download(u bundle.Upload) {
 	s := r.s
-	var data []byte
-	err := s.call(&s.gets, s.timeout, func(ctx context.Context) (err error) {
-		data, err = s.cfg.Store.Get(ctx, u.Bundle.Name(s.cfg.ClusterID, r.path.leader), 0, int64(u.Size))
-		return err
-	})
-	r.in.Offer(func(now clock.Mono) { r.machine.Downloaded(now, u.Bundle, data, err) })
+	name := u.Bundle.Name(s.cfg.ClusterID, r.path.leader)
+	data := make([][]byte, len(u.Ranges))
+	errs := make([]error, len(u.Ranges))
+	var wg sync.WaitGroup
+	for i, part := range u.Ranges {
+		wg.Go(func() {
+			errs[i] = s.call(s.cfg.Store, &s.gets, s.timeout, func(ctx context.Context) (err error) {
+				data[i], err = s.cfg.Store.Get(ctx, name, int64(part.Offset), int64(part.Length))
+				return err
+			})
+			s.gets.bytes.Add(uint64(len(data[i])))
+		})
+	}
+	wg.Wait()
+	r.in.Offer(func(now clock.Mono) { r.machine.Downloaded(now, u.Bundle, data, cmp.Or(errs...)) })
 }
 
 func (s *Service) addPath(p *path) {

@@ -19,8 +19,9 @@ const inlineBytesMax = 256
 // Sender is the store path on a leader's connection to one follower. Its methods belong to the
 // connection's writer.
 type Sender struct {
-	s    *Service
-	wake func()
+	s        *Service
+	follower bundle.Follower
+	wake     func()
 
 	grant   bundle.Grant
 	probed  int32             // the attempt that has had its probe
@@ -32,7 +33,9 @@ type Sender struct {
 }
 
 // NewSender returns a Sender. It calls wake, which must not block, when HasUploads becomes true.
-func (s *Service) NewSender(wake func()) *Sender { return &Sender{s: s, wake: wake} }
+func (s *Service) NewSender(wake func()) *Sender {
+	return &Sender{s: s, follower: bundle.Follower(s.senders.Add(1)), wake: wake}
+}
 
 // SetGrant applies the grant of a Fetch request.
 func (x *Sender) SetGrant(g bundle.Grant) {

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -33,7 +34,7 @@ const (
 	blockedMax = 16
 )
 
-// Config configures a Service. All fields except Lifetime and Life must be set.
+// Config configures a Service. All fields except FormerStore, Lifetime and Life must be set.
 type Config struct {
 	NodeID    int32
 	ClusterID string
@@ -42,6 +43,12 @@ type Config struct {
 	Clock     clock.Clock
 	Events    event.Sink
 	Life      *life.Life
+	// FormerStore is the cluster's store if the bundles have their own. It may still have earlier bundles.
+	FormerStore object.Store
+	// Layout returns a layout that all brokers of the cluster can read.
+	Layout func() bundle.Layout
+	// Brokers returns the IDs of the registered brokers.
+	Brokers func() []int32
 	// Incarnation is random for each run of the broker, and makes the names of its bundles unique.
 	Incarnation kafka.UUID
 	// LagMax is replica.lag.time.max.ms.
@@ -59,10 +66,12 @@ type Service struct {
 	wg      sync.WaitGroup
 
 	active atomic.Bool
-	// unswept is set while the store may have bundles of this broker.
-	unswept atomic.Bool
+	// senders numbers the connections of followers.
+	senders atomic.Uint64
 	// uploadsFail is set if the last upload has failed.
 	uploadsFail atomic.Bool
+	// failingLoops counts the sweep and the searches whose last attempt has failed.
+	failingLoops atomic.Int32
 	// blocked counts the requests that have timed out, and have not returned.
 	blocked atomic.Int32
 
@@ -74,10 +83,13 @@ type Service struct {
 	cadence bundle.Cadence
 	uploads map[bundle.ID]*upload // the packer's pending bundles
 	paths   []*path               // of the open receivers
+	// undeleted has the bundles of this incarnation, oldest first. Only sweep removes elements.
+	undeleted []undeleted
 }
 
 // New returns an idle Service. The caller must call Close.
 func New(cfg Config) *Service {
+	cfg.Lifetime = cmp.Or(cfg.Lifetime, defaultLifetime)
 	ctx, cancel := context.WithCancel(context.Background())
 	forget := cfg.Life.OnEnd(cancel)
 	s := &Service{
@@ -105,11 +117,7 @@ func (s *Service) Close() {
 }
 
 // Activate reports that the broker has a replica of a topic that uses the store.
-func (s *Service) Activate() {
-	if !s.active.Swap(true) {
-		s.unswept.Store(true) // an earlier incarnation may have left bundles
-	}
-}
+func (s *Service) Activate() { s.active.Store(true) }
 
 // Active reports whether Activate has been called.
 func (s *Service) Active() bool { return s.active.Load() }
@@ -126,19 +134,21 @@ func (s *Service) InOtherRack(img *metaimage.Image, broker int32) bool {
 	return b != nil && b.Rack != nil && *b.Rack != "" && *b.Rack != s.cfg.Rack
 }
 
-type counters struct{ requests, errors atomic.Uint64 }
+type counters struct{ requests, errors, bytes atomic.Uint64 }
 
 var (
 	errTimeout = errors.New("the object store did not respond in time")
 	errBlocked = errors.New("earlier requests to the object store are still blocked")
 )
 
-// call makes one request to the store.
-func (s *Service) call(n *counters, timeout time.Duration, request func(context.Context) error) error {
+// call makes one request to a store.
+func (s *Service) call(
+	store object.Store, n *counters, timeout time.Duration, request func(context.Context) error,
+) error {
 	n.requests.Add(1)
 	if s.blocked.Load() >= blockedMax {
 		n.errors.Add(1)
-		return fmt.Errorf("%w (%s)", errBlocked, s.cfg.Store)
+		return fmt.Errorf("%w (%s)", errBlocked, store)
 	}
 	ctx, cancel := context.WithCancelCause(s.ctx)
 	defer cancel(nil)
@@ -158,7 +168,7 @@ func (s *Service) call(n *counters, timeout time.Duration, request func(context.
 	}
 	n.errors.Add(1)
 	if errors.Is(context.Cause(ctx), errTimeout) {
-		return fmt.Errorf("%w (%s, %v)", errTimeout, s.cfg.Store, timeout)
+		return fmt.Errorf("%w (%s, %v)", errTimeout, store, timeout)
 	}
 	return err
 }
@@ -171,12 +181,15 @@ type Stats struct {
 	// Failures counts the fallbacks and the failed probes of this broker's followers.
 	Failures uint64
 	Outages  []Outage
+	// DeletionsFail is set if the last attempt to find or delete expired bundles has failed.
+	DeletionsFail bool
 }
 
 // Requests counts the requests of one kind to the store.
 type Requests struct {
 	Operation        string
 	Requests, Errors uint64
+	Bytes            uint64 // uploaded or downloaded
 }
 
 // Outage describes a leader whose records use the network because the store fails.
@@ -199,11 +212,13 @@ func (s *Service) Requests() uint64 {
 // Stats returns the current statistics.
 func (s *Service) Stats() Stats {
 	read := func(operation string, n *counters) Requests {
-		return Requests{Operation: operation, Requests: n.requests.Load(), Errors: n.errors.Load()}
+		return Requests{
+			Operation: operation, Requests: n.requests.Load(), Errors: n.errors.Load(), Bytes: n.bytes.Load(),
+		}
 	}
 	stats := Stats{
 		Requests: []Requests{read("put", &s.puts), read("get", &s.gets), read("delete", &s.deletes), read("list", &s.lists)},
-		Failures: s.failures.Load(),
+		Failures: s.failures.Load(), DeletionsFail: s.failingLoops.Load() > 0,
 	}
 	now := s.cfg.Clock.Mono()
 	s.mu.Lock()

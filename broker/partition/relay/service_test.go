@@ -16,7 +16,11 @@ import (
 )
 
 func newService(store object.Store) *Service {
-	return New(Config{NodeID: 1, ClusterID: "c", Rack: "a", Store: store, Clock: sysclock.New(), Events: event.Discard{}, LagMax: time.Minute})
+	return New(Config{
+		NodeID: 1, ClusterID: "c", Rack: "a", Store: store, Clock: sysclock.New(), Events: event.Discard{},
+		LagMax: time.Minute, Layout: func() bundle.Layout { return bundle.LayoutSections },
+		Brokers: func() []int32 { return []int32{1, 2} },
+	})
 }
 
 // hungMount is like a directory on a hung NFS mount. Its uploads ignore their context.
@@ -62,7 +66,7 @@ func TestBlockedRequestsAreLimited(t *testing.T) {
 		close(mount.repaired)
 		probe(sender)
 		uploads := probe(sender)
-		if len(uploads) != 1 || uploads[0].Size == 0 {
+		if len(uploads) != 1 || uploads[0].Bytes() == 0 {
 			t.Errorf("after the repair, a probe has the uploads %+v", uploads)
 		}
 	})
@@ -100,13 +104,13 @@ func (s slowListings) List(ctx context.Context, prefix, after string, limit int)
 	}
 }
 
-// Bundles accumulate while the store denies deletions. A sweep must not need to list them all within its timeout.
+// Bundles accumulate while the store denies deletions. A search must not need to list them all within its timeout.
 func TestSweepDeletesABacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := slowListings{&simstore.Client{Bucket: &simstore.Bucket{}}}
 		s := newService(store)
 		defer s.Close()
-		expiry := bundle.Expiry{Cluster: "c", Broker: 1, Lifetime: 400 * time.Millisecond}
+		s.cfg.Lifetime = 400 * time.Millisecond
 		const unexpired = 1100 // of another broker, and first in the listing
 		for i := range uint64(2500) {
 			owner := int32(1)
@@ -119,7 +123,12 @@ func TestSweepDeletesABacklog(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		again := s.sweep(expiry, bundle.Prefix("c"))
+		x := s.newSearch(store)
+		err := x.once()
+		if err != nil {
+			t.Fatal(err)
+		}
+		again := x.found
 		left, err := store.List(t.Context(), "", "", math.MaxInt)
 		if len(left) != unexpired || !again || err != nil {
 			t.Errorf("%d bundles remain, want %d; again is %v, and the error %v", len(left), unexpired, again, err)

@@ -8,82 +8,102 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/partition/relay/bundle"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 )
 
+// A broker deletes its bundles by name. In a versioned bucket, each deletion leaves a marker that slows down the
+// listings, so only the search for leftovers depends on those.
+
 const (
 	defaultLifetime = 2 * time.Minute
-	// sweepsPerLifetime is the number of times that a broker lists its own bundles during their lifetime.
+	// sweepsPerLifetime is the number of times that a broker deletes bundles during their lifetime.
 	sweepsPerLifetime = 2
 	// concurrentDeletions lets the deletions keep up with overlapping uploads.
 	concurrentDeletions = 8
-	// listPage is the number of names in one listing. Any number of bundles can accumulate while deletions fail.
-	listPage = 1000
+	// undeletedMax limits the bundles that a broker remembers while deletions fail. The search finds the others.
+	undeletedMax = 1 << 16
 )
 
-// StartSweeps starts to delete expired bundles. A broker that has never used the path lists the store once,
-// because another broker may have left bundles.
-func (s *Service) StartSweeps() {
-	expiry := bundle.Expiry{Cluster: s.cfg.ClusterID, Broker: s.cfg.NodeID, Lifetime: cmp.Or(s.cfg.Lifetime, defaultLifetime)}
-	s.wg.Go(func() {
-		orphans := true // the store may have bundles of other brokers
-		for round := 1; s.cfg.Clock.Sleep(expiry.Lifetime/sweepsPerLifetime, s.ctx.Done()); round++ {
-			if round%(sweepsPerLifetime*bundle.OrphanFactor) == 0 && (orphans || s.Active()) {
-				orphans = s.sweep(expiry, bundle.Prefix(expiry.Cluster))
-			} else if s.unswept.Swap(false) && s.sweep(expiry, bundle.BrokerPrefix(expiry.Cluster, expiry.Broker)) {
-				s.unswept.Store(true)
-			}
-		}
-	})
+// undeleted is a bundle whose upload has ended. Even a failed upload may have taken effect.
+type undeleted struct {
+	id    bundle.ID
+	ended clock.Mono
 }
 
-// sweep deletes the expired bundles with a prefix. It reports whether another sweep is needed. That ends only
-// with a listing that has no bundles.
-func (s *Service) sweep(expiry bundle.Expiry, prefix string) (again bool) {
-	timeout := expiry.Lifetime / sweepsPerLifetime
-	for after := ""; ; {
-		var page []object.Info
-		err := s.call(&s.lists, timeout, func(ctx context.Context) (err error) {
-			page, err = s.cfg.Store.List(ctx, prefix, after, listPage)
-			return err
-		})
-		nowMs := s.cfg.Clock.Wall()
-		var names []string
-		for _, o := range page {
-			isBundle, expired := expiry.Check(o.Name, nowMs)
-			again = again || isBundle
-			if expired {
-				names = append(names, o.Name)
-			}
+// StartSweeps starts to delete expired bundles.
+func (s *Service) StartSweeps() {
+	s.wg.Go(func() {
+		var last error
+		for s.cfg.Clock.Sleep(s.sweepInterval(), s.ctx.Done()) {
+			err := s.sweep()
+			s.report(last, err)
+			last = err
 		}
-		if err == nil {
-			err = s.delete(names, timeout)
-		}
-		if err != nil && s.ctx.Err() == nil {
-			s.cfg.Events.Emit(SweepFailed{Err: err})
-		}
-		if err != nil || len(page) < listPage {
-			return again || err != nil
-		}
-		after = page[len(page)-1].Name
+	})
+	s.wg.Go(func() { s.newSearch(s.cfg.Store).run(s.Active) })
+	if s.cfg.FormerStore != nil {
+		s.wg.Go(func() { s.newSearch(s.cfg.FormerStore).run(func() bool { return false }) })
 	}
 }
 
-// delete deletes objects until a deletion fails.
-func (s *Service) delete(names []string, timeout time.Duration) error {
+func (s *Service) sweepInterval() time.Duration { return s.cfg.Lifetime / sweepsPerLifetime }
+
+// remember queues a bundle for its deletion. The caller holds mu.
+func (s *Service) remember(now clock.Mono, id bundle.ID) {
+	if len(s.undeleted) < undeletedMax {
+		s.undeleted = append(s.undeleted, undeleted{id: id, ended: now})
+	}
+}
+
+// sweep deletes the expired bundles of this incarnation, until a deletion fails.
+func (s *Service) sweep() error {
+	now := s.cfg.Clock.Mono()
+	s.mu.Lock()
+	queue := s.undeleted
+	s.mu.Unlock()
+	var names []string
+	for _, u := range queue {
+		if now.Sub(u.ended) < s.cfg.Lifetime {
+			break
+		}
+		names = append(names, u.id.Name(s.cfg.ClusterID, s.cfg.NodeID))
+	}
+	deleted, err := s.delete(s.cfg.Store, names)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.undeleted = s.undeleted[deleted:]
+	return err
+}
+
+// delete deletes objects until a deletion fails. It returns the number of leading names that are certainly deleted.
+func (s *Service) delete(store object.Store, names []string) (deleted int, err error) {
 	for chunk := range slices.Chunk(names, concurrentDeletions) {
 		var wg sync.WaitGroup
 		errs := make([]error, len(chunk))
 		for i, name := range chunk {
-			wg.Go(func() {
-				errs[i] = s.call(&s.deletes, timeout, func(ctx context.Context) error { return s.cfg.Store.Delete(ctx, name) })
-			})
+			request := func(ctx context.Context) error { return store.Delete(ctx, name) }
+			wg.Go(func() { errs[i] = s.call(store, &s.deletes, s.sweepInterval(), request) })
 		}
 		wg.Wait()
-		err := cmp.Or(errs...)
+		err = cmp.Or(errs...)
 		if err != nil {
-			return err
+			break
 		}
+		deleted += len(chunk)
 	}
-	return nil
+	return deleted, err
+}
+
+// report publishes the result of a loop's attempt. last is the result that the loop has reported before.
+func (s *Service) report(last, err error) {
+	switch {
+	case last == nil && err != nil:
+		s.failingLoops.Add(1)
+	case last != nil && err == nil:
+		s.failingLoops.Add(-1)
+	}
+	if err != nil && s.ctx.Err() == nil {
+		s.cfg.Events.Emit(SweepFailed{Err: err})
+	}
 }

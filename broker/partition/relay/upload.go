@@ -25,7 +25,7 @@ func (s *Service) add(from *Sender, partition kafka.TopicPartition, records []by
 	now := s.cfg.Clock.Mono()
 	nowMs := s.cfg.Clock.Wall()
 	s.mu.Lock()
-	pieces := s.packer.Add(nowMs, partition, records)
+	pieces := s.packer.Add(nowMs, from.follower, partition, records)
 	opened := s.watch(now, from, pieces)
 	s.mu.Unlock()
 	s.start(opened)
@@ -38,7 +38,7 @@ func (s *Service) addProbe(from *Sender) *bundle.Reference {
 	nowMs := s.cfg.Clock.Wall()
 	var opened []*upload
 	s.mu.Lock()
-	probe := s.packer.AddProbe(nowMs)
+	probe := s.packer.AddProbe(nowMs, from.follower)
 	if probe != nil {
 		opened = s.watch(now, from, probe.Pieces)
 	}
@@ -76,18 +76,17 @@ func (s *Service) start(opened []*upload) {
 // upload lets a bundle fill, and makes one attempt to store it. The network is faster than a second attempt.
 func (s *Service) upload(u *upload) {
 	s.cfg.Clock.Sleep(u.wait, u.full)
+	layout := s.cfg.Layout()
 	s.mu.Lock()
-	parts, size := s.packer.Cut(u.id)
+	parts := s.packer.Cut(u.id, layout)
 	s.mu.Unlock()
-	err := s.call(&s.puts, s.timeout, func(ctx context.Context) error {
+	err := s.call(s.cfg.Store, &s.puts, s.timeout, func(ctx context.Context) error {
 		return s.cfg.Store.Put(integrity.ByReader(ctx), u.id.Name(s.cfg.ClusterID, s.cfg.NodeID), parts...)
 	})
-	s.unswept.Store(true) // even a failed request may have taken effect
-	result := bundle.Upload{Bundle: u.id}
-	if err == nil {
-		result.Size = uint32(size)
+	for i := 0; err == nil && i < len(parts); i++ {
+		s.puts.bytes.Add(uint64(len(parts[i])))
 	}
-	for _, sender := range s.finish(u, result) {
+	for _, sender := range s.finish(u, err) {
 		sender.wake()
 	}
 	failedBefore := s.uploadsFail.Swap(err != nil)
@@ -97,14 +96,20 @@ func (s *Service) upload(u *upload) {
 }
 
 // finish gives the result of an upload to its senders, and returns them.
-func (s *Service) finish(u *upload, result bundle.Upload) []*Sender {
+func (s *Service) finish(u *upload, err error) []*Sender {
+	now := s.cfg.Clock.Mono()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.packer.Finish(u.id)
-	delete(s.uploads, u.id)
 	for _, sender := range u.senders {
+		result := bundle.Upload{Bundle: u.id}
+		if err == nil {
+			result = s.packer.Upload(u.id, sender.follower)
+		}
 		sender.uploads = append(sender.uploads, result)
 		sender.hasUploads.Store(true)
 	}
+	s.packer.Finish(u.id)
+	delete(s.uploads, u.id)
+	s.remember(now, u.id)
 	return u.senders
 }

@@ -59,8 +59,12 @@ func (c *followerConn) encodeTags(w *writer, more bool) {
 	if probe != nil {
 		w.taggedField(extension.TagStoreProbe, probe.AppendTo(nil))
 	}
-	if uploads != nil {
+	switch {
+	case uploads == nil:
+	case bundle.AreWhole(uploads):
 		w.taggedField(extension.TagStoreUploads, bundle.AppendUploads(nil, uploads))
+	default:
+		w.taggedField(extension.TagStoreRanges, bundle.AppendRanges(nil, uploads))
 	}
 }
 

@@ -113,7 +113,8 @@ func replicationEvents() []Event {
 			Level:   "WARN",
 			Meaning: "This broker could not list or delete expired bundles. It retries.",
 			Attrs:   []Attr{{Key: "error"}},
-			Action:  "If it repeats, check that the broker may list and delete objects.",
+			Action: "If it repeats, check that the broker may list and delete objects. " +
+				"The alert `MoldauBundleDeletionsFail` reports a lasting failure.",
 		},
 		{
 			Name:    "follower-refused",

@@ -62,14 +62,14 @@ func openEnvironment(ctx context.Context, cfg *config.Broker, logger *slog.Logge
 	if err != nil {
 		return nil, fmt.Errorf("moldau.encryption.key: %w", err)
 	}
-	store, err := openStore(ctx, cfg)
+	store, bundles, err := openStores(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 	e.config = broker.Config{
 		Settings: cfg, FS: osfs.New(), Network: network, Clock: sysclock.New(), Entropy: sysclock.Entropy{},
 		Events: e.events, Shards: runtime.GOMAXPROCS(0), OpenFiles: openFilesMax(), MemoryLimit: debug.SetMemoryLimit(-1),
-		Security: security, MasterKey: master, Notice: notice, Store: store,
+		Security: security, MasterKey: master, Notice: notice, Store: store, BundleStore: bundles,
 		WrapStart: func(name string, begin func()) { profilelabel.Do(ctx, profilelabel.Subsystem, name, begin) },
 	}
 	return e, nil

@@ -19,6 +19,7 @@ const (
 	TagStoreReference     = 10003
 	TagStoreProbe         = 10001
 	TagStoreUploads       = 10002
+	TagStoreRanges        = 10003
 	TagProducers          = 10001
 	TagExactFetch         = 10201
 	TagConfirmedFetch     = 10000

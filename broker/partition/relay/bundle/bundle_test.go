@@ -24,7 +24,7 @@ func testBatch(offset, size int) []byte {
 	return b
 }
 
-// Followers read the same logs in different steps. Each gets its records back, and no batch is stored twice.
+// Followers read the same logs in different steps. Each gets its records back, and LayoutWhole has no batch twice.
 func TestOneBundleServesAllFollowers(t *testing.T) {
 	for seed := range uint64(50) {
 		draw := rand.New(rand.NewPCG(seed, 0))
@@ -37,6 +37,13 @@ func TestOneBundleServesAllFollowers(t *testing.T) {
 			}
 		}
 		p := NewPacker(seed)
+		objects := map[ID][]byte{}
+		object := func(id ID) []byte {
+			if objects[id] == nil {
+				objects[id] = bytes.Join(p.Cut(id, LayoutWhole), nil)
+			}
+			return objects[id]
+		}
 		var cursors [3][2]int
 		var sent [][]byte
 		var references [][]Piece
@@ -49,12 +56,12 @@ func TestOneBundleServesAllFollowers(t *testing.T) {
 			}
 			cursors[follower][partition] = to
 			records := bytes.Join(logs[partition][from:to], nil)
-			pieces := p.Add(0, kafka.TopicPartition{Partition: int32(partition)}, records)
+			pieces := p.Add(0, Follower(follower), kafka.TopicPartition{Partition: int32(partition)}, records)
 			sent = append(sent, slices.Clone(records))
 			references = append(references, pieces)
 			clear(records) // the caller reuses its buffer
 			if draw.IntN(10) == 0 {
-				p.Cut(pieces[0].Bundle)
+				object(pieces[0].Bundle)
 			}
 		}
 		if p.Bytes() != total {
@@ -63,8 +70,7 @@ func TestOneBundleServesAllFollowers(t *testing.T) {
 		for i, pieces := range references {
 			var got []byte
 			for _, piece := range pieces {
-				parts, _ := p.Cut(piece.Bundle)
-				got = append(got, bytes.Join(parts, nil)[piece.Offset:piece.Offset+piece.Length]...)
+				got = append(got, object(piece.Bundle)[piece.Offset:piece.Offset+piece.Length]...)
 			}
 			if !bytes.Equal(got, sent[i]) {
 				t.Fatalf("seed %d: the pieces %v have other records", seed, pieces)
@@ -78,32 +84,32 @@ func TestBundlesHaveASizeAndABudget(t *testing.T) {
 	p := NewPacker(0)
 	var ids []ID
 	for offset := range budgetBytes / size {
-		ids = append(ids, p.Add(0, kafka.TopicPartition{}, testBatch(offset, size))[0].Bundle)
+		ids = append(ids, p.Add(0, 0, kafka.TopicPartition{}, testBatch(offset, size))[0].Bundle)
 	}
 	ids = slices.Compact(ids)
 	if len(ids) != budgetBytes/fullBytes || p.IsOpen(ids[len(ids)-1]) {
 		t.Errorf("there are %d bundles", len(ids))
 	}
-	if p.Add(0, kafka.TopicPartition{}, testBatch(99, 100)) != nil || p.AddProbe(0) != nil {
+	if p.Add(0, 0, kafka.TopicPartition{}, testBatch(99, 100)) != nil || p.AddProbe(0, 0) != nil {
 		t.Error("the budget was exceeded")
 	}
 	p.Finish(ids[0])
-	again := p.Add(0, kafka.TopicPartition{}, testBatch(0, size))
+	again := p.Add(0, 0, kafka.TopicPartition{}, testBatch(0, size))
 	if len(again) != 1 || slices.Contains(ids, again[0].Bundle) {
 		t.Errorf("a batch of a finished bundle has the pieces %v", again)
 	}
 	before := p.Bytes()
-	if p.Add(0, kafka.TopicPartition{}, append(testBatch(98, 100), 1, 2, 3)) != nil || p.Bytes() != before {
+	if p.Add(0, 0, kafka.TopicPartition{}, append(testBatch(98, 100), 1, 2, 3)) != nil || p.Bytes() != before {
 		t.Error("records with a partial batch were accepted")
 	}
 }
 
 func TestProbesShareOnlyTheOpenBundle(t *testing.T) {
 	p := NewPacker(0)
-	first := p.AddProbe(0).Pieces[0]
-	second := p.AddProbe(0).Pieces[0]
-	p.Cut(first.Bundle)
-	third := p.AddProbe(0).Pieces[0]
+	first := p.AddProbe(0, 0).Pieces[0]
+	second := p.AddProbe(0, 0).Pieces[0]
+	p.Cut(first.Bundle, LayoutSections)
+	third := p.AddProbe(0, 0).Pieces[0]
 	if second != first || third.Bundle == first.Bundle {
 		t.Errorf("the probes are %v, %v and %v", first, second, third)
 	}
@@ -127,7 +133,8 @@ func TestExpiry(t *testing.T) {
 		{name(1, 3*minute) + ".copy", false, false},
 		{"c/bundles/notes", false, false},
 	} {
-		isBundle, expired := e.Check(c.name, now)
+		owner, id, isBundle := ParseName("c", c.name)
+		expired := isBundle && e.Expired(owner, id, now)
 		if isBundle != c.isBundle || expired != c.expired || object.CheckName(c.name) != nil {
 			t.Errorf("%s: got %t and %t", c.name, isBundle, expired)
 		}
@@ -141,7 +148,8 @@ func FuzzWire(f *testing.F) {
 		f.Fatal("a reference does not survive its encoding")
 	}
 	f.Add(want.AppendTo(nil))
-	f.Add(AppendUploads(nil, []Upload{{ID{1, 2}, 3}}))
+	f.Add(AppendUploads(nil, []Upload{Whole(ID{1, 2}, 3)}))
+	f.Add(AppendRanges(nil, []Upload{Whole(ID{1, 2}, 3)}))
 	f.Add([]byte{0, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := kafka.NewReader(b)
@@ -153,6 +161,11 @@ func FuzzWire(f *testing.F) {
 		uploads := ReadUploads(&r)
 		if !r.Bad() && !bytes.Equal(AppendUploads(nil, uploads), b) {
 			t.Errorf("the uploads %+v have another encoding", uploads)
+		}
+		r = kafka.NewReader(b)
+		uploads = ReadRanges(&r)
+		if !r.Bad() && !bytes.Equal(AppendRanges(nil, uploads), b) {
+			t.Errorf("the ranges %+v have another encoding", uploads)
 		}
 	})
 }

@@ -28,6 +28,12 @@ func (id ID) Name(cluster string, broker int32) string {
 	return fmt.Sprintf("%s%d-%016x", BrokerPrefix(cluster, broker), id.CreatedMs, id.Number)
 }
 
+// ParseName is the inverse of ID.Name. It returns false for the name of any other object.
+func ParseName(cluster, name string) (broker int32, id ID, ok bool) {
+	_, err := fmt.Sscanf(strings.TrimPrefix(name, Prefix(cluster)), "%d/%d-%x", &broker, &id.CreatedMs, &id.Number)
+	return broker, id, err == nil && id.Name(cluster, broker) == name
+}
+
 // Expiry decides which bundles a broker deletes. Brokers need not agree, because a deletion that is too
 // early only causes a fallback.
 type Expiry struct {
@@ -36,18 +42,12 @@ type Expiry struct {
 	Lifetime time.Duration
 }
 
-// Check reports whether a name is that of a bundle, and whether the bundle has expired. A time in the future
-// counts like one in the past, because it comes from a wrong clock.
-func (e Expiry) Check(name string, nowMs int64) (isBundle, expired bool) {
-	var owner int32
-	var id ID
-	_, err := fmt.Sscanf(strings.TrimPrefix(name, Prefix(e.Cluster)), "%d/%d-%x", &owner, &id.CreatedMs, &id.Number)
-	if err != nil || id.Name(e.Cluster, owner) != name {
-		return false, false
-	}
+// Expired reports whether a broker's bundle has expired. A time in the future counts like one in the past, because
+// it comes from a wrong clock.
+func (e Expiry) Expired(owner int32, id ID, nowMs int64) bool {
 	limitMs := e.Lifetime.Milliseconds()
 	if owner != e.Broker {
 		limitMs *= OrphanFactor
 	}
-	return true, max(nowMs-id.CreatedMs, id.CreatedMs-nowMs) > limitMs
+	return max(nowMs-id.CreatedMs, id.CreatedMs-nowMs) > limitMs
 }

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// fullBytes is the size at which a bundle takes no more records.
+	// fullBytes is the size of the new batches at which a bundle takes no more records. Copies of a batch do not
+	// count, so that they never cause more uploads.
 	fullBytes = 8 << 20
-	// budgetBytes limits the size of all bundles whose upload has not finished.
+	// budgetBytes limits the content of all bundles whose upload has not finished.
 	budgetBytes = 128 << 20
 	// probeText is the content of a probe.
 	probeText = "probe"
@@ -29,12 +30,53 @@ type Packer struct {
 	bytes   int        // of all pending bundles
 }
 
+// stage is the state of a pending bundle.
+type stage uint8
+
+const (
+	stageOpen     stage = iota // takes new batches
+	stageFull                  // takes only new readers for its batches
+	stageWhole                 // is cut, with LayoutWhole
+	stageArranged              // is cut, with LayoutSections
+)
+
 type pending struct {
-	id    ID
-	open  bool
-	parts [][]byte
-	size  int
-	index map[batchKey]Piece
+	id      ID
+	stage   stage
+	entries []*entry
+	index   map[batchKey]*entry
+	readers []*reader
+	size    int // of the content
+	fresh   int // the part of size that no other pending bundle had
+}
+
+// refer records that a follower needs an entry. It returns false if the object does not permit that anymore.
+func (b *pending) refer(follower Follower, e *entry) bool {
+	r := b.reader(follower)
+	if slices.Contains(e.readers, r) {
+		return true
+	}
+	if b.stage == stageArranged && !r.takeLate(e) {
+		return false
+	}
+	r.add(e)
+	return true
+}
+
+// reader returns the reader of a follower, and creates it if there is none.
+func (b *pending) reader(follower Follower) *reader {
+	for _, r := range b.readers {
+		if r.follower == follower {
+			return r
+		}
+	}
+	r := &reader{follower: follower}
+	b.readers = append(b.readers, r)
+	return r
+}
+
+func (b *pending) piece(e *entry) Piece {
+	return Piece{Bundle: b.id, Offset: e.offset, Length: uint32(len(e.bytes))}
 }
 
 // batchKey identifies the bytes of a batch. If two batches ever had the same key, a reference would fail its
@@ -48,30 +90,31 @@ type batchKey struct {
 // broker's incarnations apart.
 func NewPacker(first uint64) *Packer { return &Packer{next: first} }
 
-// Add returns the pieces that hold a partition's records. It copies the batches that no pending bundle has
-// yet, so that one bundle serves all followers. It returns nil if the records must use the network, because
-// the budget is full or they are not whole batches.
-func (p *Packer) Add(nowMs int64, partition kafka.TopicPartition, records []byte) []Piece {
+// Add returns the pieces that hold a partition's records for a follower. It copies the batches that no pending
+// bundle has yet, so that one bundle serves all followers. It returns nil if the records must use the network,
+// because the budget is full or they are not whole batches.
+func (p *Packer) Add(nowMs int64, follower Follower, partition kafka.TopicPartition, records []byte) []Piece {
 	if !p.fits(len(records)) || !wholeBatches(records) {
 		return nil
 	}
 	var ref Reference
 	for len(records) > 0 {
 		header, bytes, rest, _ := batch.Next(records) // wholeBatches has checked it
-		ref.extend(p.place(nowMs, p.pending, batchKey{partition, header}, bytes))
+		ref.extend(p.place(nowMs, follower, p.pending, batchKey{partition, header}, bytes))
 		records = rest
 	}
 	return ref.Pieces
 }
 
 // AddProbe returns a reference to a few bytes that test the path, or nil if the budget is full.
-func (p *Packer) AddProbe(nowMs int64) *Reference {
+func (p *Packer) AddProbe(nowMs int64, follower Follower) *Reference {
 	content := []byte(probeText)
 	if !p.fits(len(content)) {
 		return nil
 	}
 	open := []*pending{p.opened(nowMs)} // a probe whose upload has started would make a slow store look fast
-	return &Reference{Checksum: Checksum(content), Pieces: []Piece{p.place(nowMs, open, batchKey{}, content)}}
+	piece := p.place(nowMs, follower, open, batchKey{}, content)
+	return &Reference{Checksum: Checksum(content), Pieces: []Piece{piece}}
 }
 
 func wholeBatches(records []byte) bool {
@@ -90,29 +133,38 @@ func (p *Packer) fits(bytes int) bool {
 	return true
 }
 
-// place returns the piece that one of the given bundles has for a key. If there is none, it copies bytes to
-// the open bundle.
-func (p *Packer) place(nowMs int64, among []*pending, key batchKey, bytes []byte) Piece {
+// place returns the piece that one of the given bundles has for a key. If none can serve the follower, it copies
+// bytes to the open bundle.
+func (p *Packer) place(nowMs int64, follower Follower, among []*pending, key batchKey, bytes []byte) Piece {
+	fresh := len(bytes)
 	for _, b := range slices.Backward(among) {
-		piece, found := b.index[key]
-		if found {
-			return piece
+		e := b.index[key]
+		if e == nil {
+			continue
 		}
+		if b.refer(follower, e) {
+			return b.piece(e)
+		}
+		fresh = 0
 	}
 	b := p.opened(nowMs)
-	piece := Piece{Bundle: b.id, Offset: uint32(b.size), Length: uint32(len(bytes))}
-	b.index[key] = piece
-	b.parts = append(b.parts, slices.Clone(bytes))
+	e := &entry{bytes: slices.Clone(bytes), offset: uint32(b.size)}
+	b.reader(follower).add(e)
+	b.index[key] = e
+	b.entries = append(b.entries, e)
 	b.size += len(bytes)
-	b.open = b.size < FullSize()
+	b.fresh += fresh
+	if b.fresh >= FullSize() {
+		b.stage = stageFull
+	}
 	p.bytes += len(bytes)
-	return piece
+	return b.piece(e)
 }
 
 // opened returns the open bundle, and creates it if there is none.
 func (p *Packer) opened(nowMs int64) *pending {
-	if len(p.pending) == 0 || !p.pending[len(p.pending)-1].open {
-		p.pending = append(p.pending, &pending{id: ID{CreatedMs: nowMs, Number: p.next}, open: true, index: map[batchKey]Piece{}})
+	if len(p.pending) == 0 || p.pending[len(p.pending)-1].stage != stageOpen {
+		p.pending = append(p.pending, &pending{id: ID{CreatedMs: nowMs, Number: p.next}, index: map[batchKey]*entry{}})
 		p.next++
 	}
 	return p.pending[len(p.pending)-1]
@@ -123,13 +175,29 @@ func (p *Packer) position(id ID) int {
 }
 
 // IsOpen reports whether a pending bundle still takes records.
-func (p *Packer) IsOpen(id ID) bool { return p.pending[p.position(id)].open }
+func (p *Packer) IsOpen(id ID) bool { return p.pending[p.position(id)].stage == stageOpen }
 
-// Cut closes a pending bundle, and returns its content and size.
-func (p *Packer) Cut(id ID) (parts [][]byte, size int) {
+// Cut closes a pending bundle, and returns the parts of its object. It must be called once for each bundle.
+func (p *Packer) Cut(id ID, layout Layout) (parts [][]byte) {
 	b := p.pending[p.position(id)]
-	b.open = false
-	return b.parts, b.size
+	if layout == LayoutSections {
+		b.stage = stageArranged
+		return arrange(b.readers)
+	}
+	b.stage = stageWhole
+	for _, e := range b.entries {
+		parts = append(parts, e.bytes)
+	}
+	return parts
+}
+
+// Upload returns what a follower must download from a bundle that is cut. Later references can add to that.
+func (p *Packer) Upload(id ID, follower Follower) Upload {
+	b := p.pending[p.position(id)]
+	if b.stage == stageWhole {
+		return Whole(id, uint32(b.size))
+	}
+	return b.reader(follower).upload(id)
 }
 
 // Finish forgets a bundle whose upload has succeeded or failed. No later reference names it.
@@ -139,5 +207,5 @@ func (p *Packer) Finish(id ID) {
 	p.pending = slices.Delete(p.pending, i, i+1)
 }
 
-// Bytes returns the size of the pending bundles.
+// Bytes returns the size of the pending bundles in memory.
 func (p *Packer) Bytes() int { return p.bytes }

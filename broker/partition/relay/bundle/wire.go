@@ -34,7 +34,7 @@ func (g Grant) AppendTo(dst []byte) []byte {
 // ReadGrant decodes a grant. The caller checks r for errors.
 func ReadGrant(r *kafka.Reader) Grant { return Grant{Mode: Mode(r.Int8()), Attempt: r.Int32()} }
 
-// Piece is a byte range of a bundle.
+// Piece is a byte range of a bundle's content.
 type Piece struct {
 	Bundle         ID
 	Offset, Length uint32
@@ -84,28 +84,6 @@ func ReadReference(r *kafka.Reader) *Reference {
 		ref.Pieces = append(ref.Pieces, Piece{Bundle: readID(r), Offset: r.Uint32(), Length: r.Uint32()})
 	}
 	return ref
-}
-
-// Upload reports the end of a bundle's upload to a follower that has references to it.
-type Upload struct {
-	Bundle ID
-	Size   uint32 // 0 if the upload has failed
-}
-
-// AppendUploads encodes a list of uploads.
-func AppendUploads(dst []byte, uploads []Upload) []byte {
-	for _, u := range uploads {
-		dst = binary.BigEndian.AppendUint32(u.Bundle.appendTo(dst), u.Size)
-	}
-	return dst
-}
-
-// ReadUploads decodes the rest of r. The caller checks r for errors.
-func ReadUploads(r *kafka.Reader) (uploads []Upload) {
-	for r.Len() > 0 && !r.Bad() {
-		uploads = append(uploads, Upload{Bundle: readID(r), Size: r.Uint32()})
-	}
-	return uploads
 }
 
 func (id ID) appendTo(dst []byte) []byte {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// budgetBytes limits the size of one leader's bundles that are being downloaded or are still needed.
+	// budgetBytes limits the downloads from one leader that are running or are still needed.
 	budgetBytes = 256 << 20
 	// never is the wait of a Machine that only an event can change.
 	never = time.Hour
@@ -66,9 +66,9 @@ type Machine[T any] struct {
 type needed struct {
 	id       bundle.ID
 	deadline clock.Mono
-	pieces   int    // of those references
-	size     int    // 0 until the download starts
-	data     []byte // nil until it ends
+	pieces   int           // of those references
+	upload   bundle.Upload // without ranges until the download starts
+	data     [][]byte      // of each range; nil until the download ends
 }
 
 // New returns a Machine that waits at most timeout for a bundle.
@@ -106,25 +106,25 @@ func (m *Machine[T]) Probe(now clock.Mono, ref *bundle.Reference) {
 func (m *Machine[T]) Uploaded(now clock.Mono, u bundle.Upload) {
 	b := m.find(u.Bundle)
 	switch {
-	case b == nil || b.size > 0:
-	case u.Size == 0:
+	case b == nil || b.upload.Bytes() > 0:
+	case u.Bytes() == 0:
 		m.fail(now, ErrUpload)
-	case m.bytes()+int64(u.Size) > bound.Of[int64]("receive.budget-bytes", budgetBytes, 4096, 262144):
+	case m.bytes()+u.Bytes() > bound.Of[int64]("receive.budget-bytes", budgetBytes, 4096, 262144):
 		m.fail(now, ErrBudget)
 	default:
-		b.size = int(u.Size)
+		b.upload = u
 		m.ready.Downloads = append(m.ready.Downloads, u)
 	}
 }
 
-// Downloaded reports the end of a download. The Machine keeps data.
-func (m *Machine[T]) Downloaded(now clock.Mono, id bundle.ID, data []byte, err error) {
+// Downloaded reports the end of the downloads of all ranges. The Machine keeps data.
+func (m *Machine[T]) Downloaded(now clock.Mono, id bundle.ID, data [][]byte, err error) {
 	b := m.find(id)
 	switch {
-	case b == nil || b.size == 0: // it was started before a failure
+	case b == nil || b.upload.Bytes() == 0: // it was started before a failure
 	case err != nil:
 		m.fail(now, err)
-	case len(data) != b.size:
+	case !b.upload.Matches(data):
 		m.fail(now, ErrCorrupt)
 	default:
 		b.data = data
@@ -202,11 +202,11 @@ func (m *Machine[T]) take(ref *bundle.Reference) (records [][]byte, err error) {
 	}
 	for _, p := range ref.Pieces {
 		b := m.find(p.Bundle)
-		end := int64(p.Offset) + int64(p.Length)
-		if end > int64(len(b.data)) {
+		var found bool
+		records, found = b.upload.Extract(records, p, b.data)
+		if !found {
 			return nil, ErrCorrupt
 		}
-		records = append(records, b.data[p.Offset:end])
 		b.pieces--
 	}
 	// The checksum of a batch covers neither its offset nor its leader epoch.
@@ -262,7 +262,7 @@ func (m *Machine[T]) find(id bundle.ID) *needed {
 
 func (m *Machine[T]) bytes() (total int64) {
 	for _, b := range m.bundles {
-		total += int64(b.size)
+		total += b.upload.Bytes()
 	}
 	return total
 }

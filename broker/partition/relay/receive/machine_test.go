@@ -63,8 +63,8 @@ func (f *follower) receives(name string, bundles ...int) {
 }
 
 func (f *follower) arrives(n int) {
-	f.Uploaded(f.now, bundle.Upload{Bundle: id(n), Size: 4})
-	f.Downloaded(f.now, id(n), content(n), nil)
+	f.Uploaded(f.now, bundle.Whole(id(n), 4))
+	f.Downloaded(f.now, id(n), [][]byte{content(n)}, nil)
 }
 
 // want runs a step and checks its deliveries. A lost response has a question mark.
@@ -113,8 +113,8 @@ func TestEachFailureReleasesAllResponses(t *testing.T) {
 	errStore := errors.New("unavailable")
 	download := func(size uint32, data []byte, err error) func(*follower) {
 		return func(f *follower) {
-			f.Uploaded(f.now, bundle.Upload{Bundle: id(1), Size: size})
-			f.Downloaded(f.now, id(1), data, err)
+			f.Uploaded(f.now, bundle.Whole(id(1), size))
+			f.Downloaded(f.now, id(1), [][]byte{data}, err)
 		}
 	}
 	for _, c := range []struct {
@@ -199,8 +199,8 @@ func TestRandomEvents(t *testing.T) {
 			case 1, 2, 3:
 				f.arrives(n)
 			case 4:
-				f.Uploaded(f.now, bundle.Upload{Bundle: id(n), Size: 4})
-				f.Downloaded(f.now, id(n), content(n+draw.IntN(8)/7), nil)
+				f.Uploaded(f.now, bundle.Whole(id(n), 4))
+				f.Downloaded(f.now, id(n), [][]byte{content(n + draw.IntN(8)/7)}, nil)
 			default:
 				name := fmt.Sprintf("%c%d", 'a'+draw.IntN(3), i)
 				waiting[name[0]] = append(waiting[name[0]], name)

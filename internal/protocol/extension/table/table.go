@@ -98,6 +98,16 @@ func Rows() []Row {
 			Permission: interBroker,
 		},
 		{
+			Name: "TagStoreRanges", Kind: MessageTag, Number: 10003, Since: "0.6.0",
+			Messages: []string{"FetchResponse"},
+			Purpose: "replaces TagStoreUploads from cluster level 5, and names the ranges of each bundle's object " +
+				"that the follower downloads.",
+			Encoding: "For each bundle: time int64, number int64, count int8 (0 after a failure) of {offset int32, " +
+				"length int32} to download, count int32 of {offset as in a reference int32, offset in the object " +
+				"int32, length int32}.",
+			Permission: interBroker,
+		},
+		{
 			Name: "TagProducers", Kind: MessageTag, Number: 10001, Since: "0.2.0",
 			Messages:   []string{"FetchResponse.Topics.Partitions"},
 			Purpose:    "gives a follower the producer state below the leader's log start offset, with `OFFSET_OUT_OF_RANGE`.",
