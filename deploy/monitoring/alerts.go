@@ -117,6 +117,8 @@ func ruleTests() string {
 			series, value = `kafka_controller_kafkacontroller_activecontrollercount{instance="a"}`, "0x60"
 		case "MoldauConnectRecordsSkipped", "MoldauConnectDeadLetters", "MoldauTierObjectDamaged", "MoldauCorruptionFound", "MoldauSchemaViolations", "MoldauSQLQueryRetrying", "MoldauSQLRecordsSkipped", "MoldauServiceCrashed", "MoldauProcessRestarting":
 			value = "0+1x60"
+		case "MoldauTierUnconfirmedRemoval":
+			value = "0x10 1x50" // one removal
 		case "MoldauConnectSinkLag", "MoldauConnectRetainedWAL", "MoldauSQLQueryLag":
 			value = "99999999999x60"
 		case "MoldauServiceDown":

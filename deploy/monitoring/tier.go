@@ -18,6 +18,13 @@ func tierAlerts() []alert {
 			"Consumers that reach the records in this object get KAFKA_STORAGE_ERROR and cannot continue.",
 			"The log event tier-read-failed names the object." + manual + runbook("Lost manifest"),
 			`moldau_tier_damaged_reads_total{instance="a"}`, `instance="a"`},
+		{"MoldauTierUnconfirmedRemoval", `increase(moldau_tier_unconfirmed_removals_total[1h]) > 0`, "1m", "warning",
+			"{{ $labels.instance }} removed segments that the object store could not confirm",
+			"A disk is 80% full during an outage of the store, so the broker removed segments whose upload was " +
+				"committed. Their records are lost if the store has lost their objects and no other replica has them.",
+			"Add disk space, and restore the access to the store. Then run `moldau store rebuild` for the topics in " +
+				"the log event tier-unconfirmed-segments-removed." + manual + runbook("Lost store"),
+			`moldau_tier_unconfirmed_removals_total{instance="a"}`, `instance="a"`},
 		{"MoldauTierRecordsSetAside", `sum by (topic) (moldau_tier_set_aside_objects) > 0`, "1m", "warning",
 			"Topic {{ $labels.topic }} has lost records, which are set aside",
 			"The object store had records beyond the end of the log, after a restore, a recovery of the quorum or an unclean election. Consumers do not receive them.",
@@ -29,6 +36,12 @@ func tierAlerts() []alert {
 			"The object store fails or is too slow for the topics with moldau.replication.path=store. Their records are safe, but their traffic between zones is billed.",
 			"The log event store-path-fallback shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md.",
 			`moldau_replication_store_fallback_seconds{instance="a",leader="2"}`, `instance="a"`},
+		{"MoldauBundleDeletionsFail", `moldau_replication_store_deletions_failing > 0`, "15m", "warning",
+			"{{ $labels.instance }} cannot delete the bundles of replication",
+			"Expired bundles stay in the object store. They are billed, and keep records beyond their retention.",
+			"The log event bundle-deletion-failed shows the cause. " +
+				"See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md.",
+			`moldau_replication_store_deletions_failing{instance="a"}`, `instance="a"`},
 	}
 }
 

@@ -354,6 +354,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found a missing or corrupt object"
           description: "Consumers that reach the records in this object get KAFKA_STORAGE_ERROR and cannot continue. The log event tier-read-failed names the object. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost manifest in docs/how-to/disaster-runbook.md."
+      - alert: MoldauTierUnconfirmedRemoval
+        expr: increase(moldau_tier_unconfirmed_removals_total[1h]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} removed segments that the object store could not confirm"
+          description: "A disk is 80% full during an outage of the store, so the broker removed segments whose upload was committed. Their records are lost if the store has lost their objects and no other replica has them. Add disk space, and restore the access to the store. Then run `moldau store rebuild` for the topics in the log event tier-unconfirmed-segments-removed. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
       - alert: MoldauTierRecordsSetAside
         expr: sum by (topic) (moldau_tier_set_aside_objects) > 0
         for: 1m
@@ -370,6 +378,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} replicates over the network instead of the object store"
           description: "The object store fails or is too slow for the topics with moldau.replication.path=store. Their records are safe, but their traffic between zones is billed. The log event store-path-fallback shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md."
+      - alert: MoldauBundleDeletionsFail
+        expr: moldau_replication_store_deletions_failing > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot delete the bundles of replication"
+          description: "Expired bundles stay in the object store. They are billed, and keep records beyond their retention. The log event bundle-deletion-failed shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md."
       - alert: MoldauCredentialFailing
         expr: moldau_credential_failing > 0
         for: 5m

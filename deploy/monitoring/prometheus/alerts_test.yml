@@ -713,6 +713,22 @@ tests:
               description: "Consumers that reach the records in this object get KAFKA_STORAGE_ERROR and cannot continue. The log event tier-read-failed names the object. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost manifest in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
+      - series: "moldau_tier_unconfirmed_removals_total{instance=\"a\"}"
+        values: "0x10 1x50"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauTierUnconfirmedRemoval
+      - eval_time: 20m
+        alertname: MoldauTierUnconfirmedRemoval
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+            exp_annotations:
+              summary: "a removed segments that the object store could not confirm"
+              description: "A disk is 80% full during an outage of the store, so the broker removed segments whose upload was committed. Their records are lost if the store has lost their objects and no other replica has them. Add disk space, and restore the access to the store. Then run `moldau store rebuild` for the topics in the log event tier-unconfirmed-segments-removed. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
+  - interval: 30s
+    input_series:
       - series: "moldau_tier_set_aside_objects{instance=\"a\",topic=\"t\"}"
         values: "9999x60"
     alert_rule_test:
@@ -743,6 +759,22 @@ tests:
             exp_annotations:
               summary: "a replicates over the network instead of the object store"
               description: "The object store fails or is too slow for the topics with moldau.replication.path=store. Their records are safe, but their traffic between zones is billed. The log event store-path-fallback shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md."
+  - interval: 30s
+    input_series:
+      - series: "moldau_replication_store_deletions_failing{instance=\"a\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauBundleDeletionsFail
+      - eval_time: 20m
+        alertname: MoldauBundleDeletionsFail
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+            exp_annotations:
+              summary: "a cannot delete the bundles of replication"
+              description: "Expired bundles stay in the object store. They are billed, and keep records beyond their retention. The log event bundle-deletion-failed shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md."
   - interval: 30s
     input_series:
       - series: "moldau_credential_failing{instance=\"a\",owner=\"store\"}"

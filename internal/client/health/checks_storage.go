@@ -84,6 +84,14 @@ func storageChecks() []check {
 			each:   onBroker("topic storage", "Broker %s could not read tiered records because an object is missing or corrupt."),
 		},
 		{
+			id: "unconfirmed-removal", severity: Warning, alerts: "MoldauTierUnconfirmedRemoval", page: "nodes",
+			manual: "tiered-storage.md#the-store-is-unavailable",
+			when:   "A nearly full disk has recently removed uploaded segments during an outage of the object store.",
+			remedy: "Add disk space, and restore the access to the store. The command lists the tiered topics.",
+			metric: "moldau_tier_unconfirmed_removals_total",
+			each:   onBroker("topic storage", "Broker %s removed segments that the object store could not confirm."),
+		},
+		{
 			id: "records-set-aside", severity: Warning, alerts: "MoldauTierRecordsSetAside", page: "topics", manual: "tiered-storage.md#records-that-are-set-aside",
 			when: "The object store has records that a partition has lost.",
 			remedy: "Download the segments below set-aside/ in the store, produce the records that you need again, and then delete the segments. " +
@@ -97,6 +105,14 @@ func storageChecks() []check {
 			remedy: "Fix the cause in the log event store-path-fallback. Until then, the traffic between zones is billed. The command shows the racks.",
 			metric: "moldau_replication_store_fallback_seconds",
 			each:   storePathFallback,
+		},
+		{
+			id: "bundle-deletions-fail", severity: Warning, alerts: "MoldauBundleDeletionsFail", page: "nodes",
+			manual: "reduce-traffic-between-zones.md#troubleshooting",
+			when:   "A broker's last attempt to find or delete the expired bundles of replication failed.",
+			remedy: "Fix the cause in the log event bundle-deletion-failed. The command shows the brokers.",
+			metric: "moldau_replication_store_deletions_failing",
+			each:   onBroker("cluster status", "Broker %s cannot delete expired bundles, which remain billed."),
 		},
 		{
 			id: "store-path-small-batches", severity: Warning, page: "topics", manual: "reduce-traffic-between-zones.md#configure-the-producers",

@@ -39,6 +39,7 @@ var thresholds = map[string]float64{
 	"moldau_group_behind_seconds":                 LagSeconds,
 	"moldau_move_remaining_bytes":                 0,
 	"moldau_partition_oldest_transaction_seconds": TransactionSeconds,
+	"moldau_replication_store_deletions_failing":  0,
 	"moldau_replication_store_fallback_seconds":   60,
 	"moldau_replication_store_small_batch_rate":   10,
 	"moldau_schema_lookups_failing":               0,
@@ -47,6 +48,7 @@ var thresholds = map[string]float64{
 	"moldau_store_up":                             -1,
 	"moldau_tier_damaged_reads_total":             0,
 	"moldau_tier_set_aside_objects":               0,
+	"moldau_tier_unconfirmed_removals_total":      0,
 	"moldau_tier_upload_lag_seconds":              600,
 	"moldau_wait_seconds":                         1,
 
