@@ -119,7 +119,13 @@ func (m *Machine) auditTransition(was, is *transaction) {
 		if was.nextID != none {
 			producer = coord.Producer{ID: was.nextID}
 		}
-		ok = ok && was.state.ending() && (was.state == PrepareCommit) == (is.state == CompleteCommit) && len(is.partitions) == 0 &&
+		follows := was.state.ending()
+		if was.state == CompleteAbort && was.epoch > m.cfg.EpochLast { // a timeout in the last epoch
+			follows = is.producerID != was.producerID
+			producer = coord.Producer{ID: is.producerID}
+		}
+		ok = ok && follows && (was.state == PrepareCommit) == (is.state == CompleteCommit)
+		ok = ok && len(is.partitions) == 0 &&
 			producer == coord.Producer{ID: is.producerID, Epoch: is.epoch} && is.previousID == was.producerID && is.nextID == none
 	}
 	if !ok {

@@ -166,10 +166,15 @@ func (h *handling) endResult(r *kmsg.EndTxnRequest) (code kafka.ErrorCode, decid
 	case bumps && h.successor():
 		return kafka.ErrConcurrentTransactions, false
 	case bumps && (h.producer == coord.Producer{ID: was.producerID, Epoch: was.epoch - 1} || was.epoch == 0 && h.producer == coord.Producer{ID: was.previousID, Epoch: last}):
-		if code = endResults[1][was.state][column]; was.version < 2 || code == kafka.ErrNone && was.epoch > last {
-			code = kafka.ErrProducerFenced
+		code = endResults[1][was.state][column]
+		replacesID := code == kafka.ErrNone && was.epoch > last
+		if was.version < 2 {
+			return kafka.ErrProducerFenced, false
 		}
-		return code, false
+		if replacesID && h.req.ProducerID < 0 {
+			return kafka.ErrCoordinatorLoadInProgress, false
+		}
+		return code, replacesID
 	case h.producer.ID != was.producerID:
 		return kafka.ErrInvalidProducerIDMapping, false
 	case !h.current(), bumps && was.state.ending() && r.Commit:

@@ -38,9 +38,9 @@ func (m *Machine) handleEnd(req *coord.Request, r *kmsg.EndTxnRequest) {
 	case code != kafka.ErrNone:
 		m.reply(req, Refuse(r, code))
 		return
-	case again && x.nextID == none && r.Version >= ownEpochFrom && x.epoch > m.cfg.EpochLast: // aborted by its timeout; the fencing epoch is never assigned to a producer
+	case again && r.Version >= ownEpochFrom && x.epoch > m.cfg.EpochLast:
 		mark.Hit("txn.timeout-in-last-epoch")
-		m.reply(req, Refuse(r, kafka.ErrProducerFenced))
+		m.replaceProducerID(req, r, x)
 		return
 	case again:
 		mark.Hit("txn.end-retried")
@@ -69,6 +69,20 @@ func (m *Machine) handleEnd(req *coord.Request, r *kmsg.EndTxnRequest) {
 	} else {
 		m.prepare(x, PrepareAbort)
 	}
+}
+
+// replaceProducerID completes the abort of a producer whose transaction timed out in its last epoch. The
+// coordinator has used the epoch that is reserved for fencing, so the producer continues with a new ID (KAFKA-20090).
+func (m *Machine) replaceProducerID(req *coord.Request, r *kmsg.EndTxnRequest, x *transaction) {
+	if req.ProducerID < 0 {
+		m.reply(req, Refuse(r, kafka.ErrCoordinatorLoadInProgress))
+		return
+	}
+	x.previousID = x.producerID
+	x.producerID = req.ProducerID
+	x.epoch = 0
+	m.become(x, CompleteAbort)
+	m.replyCommitted(req, x.ended(r))
 }
 
 // ended returns the response to a successful EndTxn, with the producer ID and epoch for the next

@@ -77,8 +77,8 @@ func TestEndInLastEpoch(t *testing.T) {
 	a.wantState("after a delayed retry", Ongoing)
 }
 
-// TestTimeoutInLastEpoch checks that an abort after a timeout does not return the epoch that is
-// reserved for fencing.
+// TestTimeoutInLastEpoch checks that an abort after a timeout returns a new producer ID, and not the epoch that is
+// reserved for fencing (KAFKA-20090). A retry gets the same ID, even from a new coordinator.
 func TestTimeoutInLastEpoch(t *testing.T) {
 	a := newDriver(t, 1)
 	a.begin()
@@ -86,9 +86,31 @@ func TestTimeoutInLastEpoch(t *testing.T) {
 	a.write(by)
 	a.world.t.Mono = a.world.t.Mono.Add(millis(int64(initRequest().TransactionTimeoutMillis)))
 	a.confirm(a.m.Tick(a.world.t, a.world).Sends[0])
-	if got := codeOf(a.request(endRequest(by, false))); got != kafka.ErrProducerFenced {
-		t.Errorf("got %s, want PRODUCER_FENCED", got.Name())
+	want := func(when string, resp kmsg.Response, code kafka.ErrorCode) {
+		t.Helper()
+		if codeOf(resp) != code {
+			t.Fatalf("%s: got %s, want %s", when, codeOf(resp).Name(), code.Name())
+		}
 	}
+	abort := func() coord.Producer {
+		t.Helper()
+		resp := a.request(endRequest(by, false)).(*kmsg.EndTxnResponse)
+		want("the abort", resp, kafka.ErrNone)
+		return coord.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}
+	}
+	want("a commit", a.request(endRequest(by, true)), kafka.ErrProducerFenced)
+	next := abort()
+	if next.ID == by.ID || next.Epoch != 0 {
+		t.Fatalf("%+v continues as %+v", by, next)
+	}
+	a.load(1)
+	again := abort()
+	if again != next {
+		t.Errorf("the retry got %+v, want %+v", again, next)
+	}
+	a.write(next)
+	want("a delayed retry", a.request(endRequest(by, false)), kafka.ErrProducerFenced)
+	a.commit(next)
 }
 
 // TestCommitAfterTimeoutIsFenced covers a commit that the abort after a timeout has overtaken (KAFKA-20785).
