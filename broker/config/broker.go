@@ -144,6 +144,7 @@ type Broker struct {
 	ReplicaSelector              string        // replica.selector.class
 
 	RetentionCheck     time.Duration // log.retention.check.interval.ms
+	ProducerCheck      time.Duration // producer.id.expiration.check.interval.ms
 	CheckpointInterval time.Duration // replica.high.watermark.checkpoint.interval.ms
 	RecoveryLanes      int           // num.recovery.threads.per.data.dir
 
@@ -309,6 +310,7 @@ func (b *Broker) fill(l Layers) {
 	b.DescribePartitionsMax = num("max.request.partition.size.limit")
 	b.OffsetsLoadBytes = num("offsets.load.buffer.size")
 	b.RetentionCheck = ms("log.retention.check.interval.ms")
+	b.ProducerCheck = ms("producer.id.expiration.check.interval.ms")
 
 	b.GroupInitialRebalanceDelay = ms("group.initial.rebalance.delay.ms")
 	b.GroupMinSession = ms("group.min.session.timeout.ms")
