@@ -41,7 +41,7 @@ func (r *Replica) Produce(now Times, p Produce, ready *Ready) {
 	}
 	if checked.Unknown && !p.Coordinator && p.Acks != AcksNone { // a batch with acks=0 is never retried
 		if code == kafka.ErrNone {
-			code, message = r.checkFirstBatch(now, &p.Batch)
+			code, message = r.checkFirstBatch(now, &p)
 		} else {
 			r.recordRejection(now, &p.Batch)
 		}

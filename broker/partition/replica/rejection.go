@@ -62,12 +62,13 @@ func (x *rejection) observe(now clock.Mono, sequence int32) {
 // rejected before they reached this replica, by another broker or before this broker had the
 // replica. Only the client knows which, and it retries batches in order. The batch is therefore
 // rejected, and it is accepted as the first if it arrives again before any other. If there is no
-// room to remember the rejection, the batch is accepted immediately.
+// room to remember the rejection, or if the batch is known to be in order, it is accepted immediately.
 //
 // All clients retry after NOT_LEADER_OR_FOLLOWER. OUT_OF_ORDER_SEQUENCE_NUMBER either is fatal to
 // librdkafka or makes it start a new epoch, which can duplicate batches in flight to other
 // partitions.
-func (r *Replica) checkFirstBatch(now Times, b *seglog.Batch) (kafka.ErrorCode, string) {
+func (r *Replica) checkFirstBatch(now Times, p *Produce) (kafka.ErrorCode, string) {
+	b := &p.Batch
 	i := r.findRejection(b)
 	switch {
 	case i >= 0:
@@ -77,7 +78,7 @@ func (r *Replica) checkFirstBatch(now Times, b *seglog.Batch) (kafka.ErrorCode, 
 			r.rejections = slices.Delete(r.rejections, i, i+1)
 			return kafka.ErrNone, ""
 		}
-	case b.BaseSequence == 0 || len(r.rejections) == rejectionsMax:
+	case b.BaseSequence == 0 || p.InOrder || len(r.rejections) == rejectionsMax:
 		return kafka.ErrNone, ""
 	default:
 		r.recordRejection(now, b)
@@ -114,6 +115,18 @@ func (r *Replica) checkPreviousTransaction(p *Produce) (kafka.ErrorCode, string)
 		"abort the current transaction, which ends both", b.ProducerID, b.ProducerEpoch, first)
 }
 
+// Missed records that the caller has rejected a client's batch temporarily, so that later ones wait for it.
+func (r *Replica) Missed(now Times, b *seglog.Batch) {
+	if !r.knows(b.ProducerID) {
+		r.recordRejection(now, b)
+	}
+}
+
+// knows reports whether the log has the state of a producer.
+func (r *Replica) knows(producer int64) bool {
+	return !r.log.Producers().Check(&seglog.Batch{ProducerID: producer}, false).Unknown
+}
+
 // recordRejection records that the unknown producer of b must start with b or an earlier batch.
 func (r *Replica) recordRejection(now Times, b *seglog.Batch) {
 	i := r.findRejection(b)
@@ -134,9 +147,12 @@ func (r *Replica) findRejection(b *seglog.Batch) int {
 	return slices.IndexFunc(r.rejections, func(x rejection) bool { return x.id == b.ProducerID && x.epoch == b.ProducerEpoch })
 }
 
-// expireRejections removes the rejections that are older than rejectionTTL.
+// expireRejections removes the rejections that are older than rejectionTTL, and those of producers that
+// another leader has accepted. Such a rejection would apply again once the log has forgotten the producer.
 func (r *Replica) expireRejections(now Times) {
-	r.rejections = slices.DeleteFunc(r.rejections, func(x rejection) bool { return now.Mono.Sub(x.at) >= rejectionTTL })
+	r.rejections = slices.DeleteFunc(r.rejections, func(x rejection) bool {
+		return now.Mono.Sub(x.at) >= rejectionTTL || r.knows(x.id)
+	})
 	if len(r.rejections) == 0 {
 		r.rejections = nil
 	}

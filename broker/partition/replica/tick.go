@@ -48,6 +48,7 @@ func (r *Replica) Tick(now Times, ready *Ready) {
 	}
 	if now.Mono >= r.timers.nextProducers {
 		r.timers.nextProducers = now.Mono.Add(cmp.Or(r.cfg.ProducerCheck, ProducerCheck))
+		r.expireRejections(now)
 		r.expireProducers(now, ready)
 	}
 	if now.Mono >= r.timers.nextIdleCheck {

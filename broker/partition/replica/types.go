@@ -149,6 +149,8 @@ type Produce struct {
 	// Late marks a batch for which memory did not become available in time. It has no Data and is
 	// rejected unless it is a duplicate. The producer's later batches must wait for it.
 	Late bool
+	// InOrder marks a batch that cannot have overtaken an earlier one, unless this replica has rejected that.
+	InOrder bool
 	// OwnEpoch is set if each transaction of the producer has its own epoch (KIP-890), so that the
 	// first batch of a transaction has sequence number 0.
 	OwnEpoch bool

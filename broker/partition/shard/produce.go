@@ -40,8 +40,9 @@ type ProducePart struct {
 	Handle *Handle
 	Batch  seglog.Batch
 	Data   buffer.Slice
-	Index  int  // for the caller's use
-	Late   bool // see replica.Produce
+	Index  int // for the caller's use
+	// Late and InOrder are those of replica.Produce.
+	Late, InOrder bool
 	// Mirror is set instead of Batch for the operation of a mirror.
 	Mirror *replica.MirrorOp
 	// Attempt may be set for a transaction marker.
@@ -135,7 +136,7 @@ func (p *Produce) step(s *Shard, i int) {
 	part.Late = part.Late || part.sealErr != nil
 	h.machine.Produce(s.now, replica.Produce{
 		Batch: part.Batch, Data: part.Data, Acks: p.Acks, Token: token, LeaderEpoch: leaderEpochOf(part.Attempt), Late: part.Late, Coordinator: p.Coordinator,
-		OwnEpoch: p.Admission != nil && p.Admission.Adds, Mirror: part.Mirror,
+		OwnEpoch: p.Admission != nil && p.Admission.Adds, Mirror: part.Mirror, InOrder: part.InOrder,
 	}, &s.ready)
 	part.Data = buffer.Slice{}
 	if p.Acks == replica.AcksNone {
@@ -148,6 +149,9 @@ func (p *Produce) step(s *Shard, i int) {
 // admitted resumes a part after the transaction coordinator has responded.
 func (p *Produce) admitted(s *Shard, i int, code kafka.ErrorCode) {
 	part := &p.Parts[i]
+	if part.finished || code != kafka.ErrNone {
+		part.Handle.machine.Missed(s.now, &part.Batch)
+	}
 	if part.finished { // it has timed out
 		part.Data.Release()
 		return

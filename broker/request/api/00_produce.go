@@ -218,6 +218,9 @@ func (c *produceCall) readAll(req *server.Request) {
 				c.mirrorPart(req, topic, mirror, records)
 			default:
 				c.part(req, topic, records, now)
+				if c.parts[c.read].code != kafka.ErrNone {
+					c.noteMissed(req, namedPartition{t.name, index}, records)
+				}
 			}
 			c.read++
 		}
@@ -262,6 +265,7 @@ func (c *produceCall) part(req *server.Request, topic *metaimage.Topic, records 
 		part.Data, late = c.slice(req, &budgets.frames, records)
 	}
 	part.Late = late
+	part.InOrder = c.inOrder(req, namedPartition{topic.Name, p.index}, &info.Header)
 	if info.Header.IsTransactional() && (c.transaction == nil || info.Header.ProducerID < 0) {
 		part.Data.Release()
 		p.code, p.message = kafka.ErrTransactionalIDAuthorizationFailed, "a transactional batch requires a transactional ID and a producer ID"

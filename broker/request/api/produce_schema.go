@@ -12,16 +12,6 @@ import (
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )
 
-// producerOf returns the validation state of a connection.
-func producerOf(conn *server.Conn) *validation.Connection {
-	state, ok := conn.Producer.(*validation.Connection)
-	if !ok {
-		state = &validation.Connection{}
-		conn.Producer = state
-	}
-	return state
-}
-
 // beginCheck starts the schema validation of a batch.
 func (c *produceCall) beginCheck(hd *shard.Handle, policy *schemaapi.Policy) *validation.Check {
 	return c.h.cfg.Validation.Begin(validation.Batch{
