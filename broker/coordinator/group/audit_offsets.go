@@ -281,9 +281,8 @@ func (m *Machine) offsetToCommit(r *kmsg.OffsetCommitRequest, topic string, p km
 		if o.expires = o.commitTime + r.RetentionTimeMillis; o.expires < o.commitTime {
 			o.expires = math.MaxInt64
 		}
-	} else {
-		o.topicID, _ = m.step.Cluster.ID(topic)
 	}
+	o.topicID, _ = m.step.Cluster.ID(topic)
 	return o
 }
 

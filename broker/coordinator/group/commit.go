@@ -170,14 +170,11 @@ func (m *Machine) storeCommit(g *group, r *kmsg.OffsetCommitRequest, names []str
 }
 
 // committedOf returns the offset that the request commits for one partition. A commit with its own
-// retention time uses a record version without a leader epoch or topic ID.
+// retention time uses a record version without a leader epoch.
 func (m *Machine) committedOf(r *kmsg.OffsetCommitRequest, p *kmsg.OffsetCommitRequestTopicPartition, id kafka.UUID, expires int64) committed {
 	c := committed{offset: p.Offset, commitTime: m.step.Now.Wall, leaderEpoch: -1, topicID: id}
 	if r.Version >= 6 {
 		c.leaderEpoch = p.LeaderEpoch
-	}
-	if expires >= 0 {
-		c.topicID = kafka.UUID{}
 	}
 	if expires >= 0 || p.Metadata != nil && *p.Metadata != "" {
 		c.rare = &rare{expires: expires}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/coordinator/group/internal/codec"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // reader decodes the fields of a record.
@@ -54,6 +55,9 @@ func decodeOffsetValue(b []byte) (committed, error) {
 	switch {
 	case version == 1:
 		expire = r.Int64()
+		if r.Len() == extension.OffsetTopicIDBytes {
+			copy(c.topicID[:], r.Take(extension.OffsetTopicIDBytes))
+		}
 	case version >= 4:
 		c.topicID = decodeTopicIDTag(&r)
 	}

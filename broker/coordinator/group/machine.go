@@ -185,6 +185,9 @@ func (m *Machine) Loaded(t coord.Times, topics coord.Cluster) {
 	for _, id := range m.groupIDs() {
 		m.groups[id].Loaded()
 	}
+	if ids := m.unidentifiedGroups(); len(ids) > 0 {
+		m.queue(&identifyJob{ids})
+	}
 	m.step.After(&m.sweep, m.cfg.OffsetsRetentionCheckInterval)
 	m.step.End()
 }

@@ -42,14 +42,17 @@ func appendOffsetKey(b []byte, group, topic string, partition int32) []byte {
 //
 // and version 1, for a commit with its own retention:
 //
-//	version int16 = 1, offset int64, metadata string, commit time int64, expire time int64
+//	version int16 = 1, offset int64, metadata string, commit time int64, expire time int64, topic id
+//
+// Kafka's version 1 ends before the topic ID. Its readers ignore the rest.
 func appendOffsetValue(b []byte, c committed) []byte {
 	if c.expires() >= 0 {
 		b = binary.BigEndian.AppendUint16(b, offsetValueRetention)
 		b = binary.BigEndian.AppendUint64(b, uint64(c.offset))
 		b = appendString(b, c.metadata())
 		b = binary.BigEndian.AppendUint64(b, uint64(c.commitTime))
-		return binary.BigEndian.AppendUint64(b, uint64(c.expires()))
+		b = binary.BigEndian.AppendUint64(b, uint64(c.expires()))
+		return append(b, c.topicID[:]...)
 	}
 	b = binary.BigEndian.AppendUint16(b, offsetValue)
 	b = binary.BigEndian.AppendUint64(b, uint64(c.offset))

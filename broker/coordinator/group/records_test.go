@@ -58,7 +58,11 @@ func TestOffsetRecords(t *testing.T) {
 			t.Fatalf("value back: %+v, %v, want %+v", got, err, want)
 		}
 		if (version == 1 || version == 4) && v.UnknownTags.Len() == 0 {
-			if b := appendOffsetValue(nil, want); !bytes.Equal(b, v.AppendTo(nil)) {
+			b := appendOffsetValue(nil, want)
+			if version == 1 { // the topic ID follows Kafka's fields
+				b = b[:len(b)-len(want.topicID)]
+			}
+			if !bytes.Equal(b, v.AppendTo(nil)) {
 				t.Fatalf("value %x, want %x", b, v.AppendTo(nil))
 			}
 		}

@@ -33,6 +33,8 @@ const (
 	TagTier               = 10003
 	TagConfirmedQuorum    = 10000
 	TagProposal           = 10000
+	TagHandOver           = 10048
+	TagDeletion           = 10049
 	TagSuccessors         = 10047
 	TagReplicaVerified    = 10000
 	TagUserGroups         = 10105
@@ -109,6 +111,9 @@ const (
 	TagReplicaEnds         = 10000
 	TagDemotion            = 10001
 	TagKafkaHash           = 10000
+	TagPlannedLeader       = 10001
+	TagDeletedBelow        = 10002
+	TagDeletedEpoch        = 10003
 	TagDoubtful            = 10000
 	TagDerivedConfig       = 10000
 	TagFinalizedLevel      = 10000
@@ -139,6 +144,7 @@ const (
 	FeatureLevel        = "moldau.level"
 	FrameVersionLevel   = 100
 	SnapshotHeaderLevel = 1
+	OffsetTopicIDBytes  = 16
 	ResetProducerID     = 0x7FFFFFFFFFFFFFFF
 	CodecSealed         = 7
 	HeaderStreamsOrigin = "__streams.origin"

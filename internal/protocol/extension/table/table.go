@@ -199,6 +199,20 @@ func Rows() []Row {
 			Permission: clusterAction,
 		},
 		{
+			Name: "TagHandOver", Kind: MessageTag, Number: 10048, Since: "0.6.0",
+			Messages:   []string{"AlterPartitionRequest.Topics.Partitions"},
+			Purpose:    "reports that the planned leader has caught up. The request has an empty ISR.",
+			Encoding:   "Empty.",
+			Permission: clusterAction,
+		},
+		{
+			Name: "TagDeletion", Kind: MessageTag, Number: 10049, Since: "0.6.0",
+			Messages:   []string{"AlterPartitionRequest.Topics.Partitions"},
+			Purpose:    "records that the records below an offset are deleted. The request has an empty ISR.",
+			Encoding:   "int64.",
+			Permission: clusterAction,
+		},
+		{
 			Name: "TagSuccessors", Kind: MessageTag, Number: 10047, Since: "0.3.0",
 			Messages:   []string{"AlterPartitionRequest.Topics.Partitions"},
 			Purpose:    "hands the leadership over to one of some brokers. The request has an empty ISR.",
@@ -653,6 +667,27 @@ func Rows() []Row {
 			Permission: metadataLog,
 		},
 		{
+			Name: "TagPlannedLeader", Kind: RecordTag, Number: 10001, Since: "0.6.0",
+			Messages:   []string{"PartitionRecord", "PartitionChangeRecord"},
+			Purpose:    "names the replica that takes over when it has all records. A change of the leader clears it.",
+			Encoding:   "Nullable compact array of at most one broker ID int32.",
+			Permission: metadataLog,
+		},
+		{
+			Name: "TagDeletedBelow", Kind: RecordTag, Number: 10002, Since: "0.6.0",
+			Messages:   []string{"PartitionRecord", "PartitionChangeRecord"},
+			Purpose:    "is the offset of the last DeleteRecords request that a replica outside the ISR may have missed.",
+			Encoding:   "int64.",
+			Permission: metadataLog,
+		},
+		{
+			Name: "TagDeletedEpoch", Kind: RecordTag, Number: 10003, Since: "0.6.0",
+			Messages:   []string{"PartitionRecord", "PartitionChangeRecord"},
+			Purpose:    "is the leader epoch of that request. Records with later epochs are not deleted.",
+			Encoding:   "int32.",
+			Permission: metadataLog,
+		},
+		{
 			Name: "TagDoubtful", Kind: RecordTag, Number: 10000, Since: "0.1.0",
 			Messages:   []string{"PartitionRecord", "PartitionChangeRecord"},
 			Purpose:    "lists the replicas that may have lost records.",
@@ -809,6 +844,13 @@ func Rows() []Row {
 			Purpose:    "marks a metadata snapshot that has a cluster level, so that version 0.1.0 rejects it.",
 			Encoding:   "The record is unchanged.",
 			Permission: metadataLog,
+		},
+		{
+			Name: "OffsetTopicIDBytes", Kind: Reserved, Number: 16, Since: "0.6.0",
+			Messages:   []string{"End of version 1 of OffsetCommitValue"},
+			Purpose:    "is the length of the topic ID that follows Kafka's fields, which have no tags.",
+			Encoding:   "uuid.",
+			Permission: "READ on the offsets topic.",
 		},
 		{
 			Name: "ResetProducerID", Kind: Reserved, Number: math.MaxInt64, Since: "0.3.0",
