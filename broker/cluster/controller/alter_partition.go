@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -8,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/internal/protocol/extension"
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
@@ -58,6 +60,13 @@ func (x *decisionBuilder) alterOne(req *kmsg.AlterPartitionRequest, topic *metai
 	if successors := kafka.Successors(ap); successors != nil {
 		return x.handOver(req.BrokerID, topic, ap, successors)
 	}
+	if extension.Has(&ap.UnknownTags, extension.TagHandOver) {
+		return partitionError(ap.Partition, x.electPlanned(req.BrokerID, topic, ap))
+	}
+	if offset := extension.Value(&ap.UnknownTags, extension.TagDeletion); len(offset) == 8 {
+		below := int64(binary.BigEndian.Uint64(offset))
+		return partitionError(ap.Partition, x.recordDeletion(req.BrokerID, topic, ap, below))
+	}
 	p := topic.Partition(ap.Partition)
 	members, code := x.checkAlter(req, p, ap)
 	if code != kafka.ErrNone {
@@ -88,6 +97,34 @@ func (x *decisionBuilder) alterOne(req *kmsg.AlterPartitionRequest, topic *metai
 		rp.PartitionEpoch++
 	}
 	return rp
+}
+
+type alteredPartition = kmsg.AlterPartitionRequestTopicPartition
+
+// ledPartition returns the partition of a request, or an error unless it is from the current leader epoch.
+func ledPartition(from int32, topic *metaimage.Topic, ap *alteredPartition) (*metaimage.Partition, kafka.ErrorCode) {
+	p := topic.Partition(ap.Partition)
+	switch {
+	case p == nil:
+		return nil, kafka.ErrUnknownTopicOrPartition
+	case p.Leader != from || p.LeaderEpoch != ap.LeaderEpoch:
+		return nil, kafka.ErrFencedLeaderEpoch
+	}
+	return p, kafka.ErrNone
+}
+
+// recordDeletion records that a leader has deleted the records below an offset (rule L7).
+func (x *decisionBuilder) recordDeletion(
+	from int32, topic *metaimage.Topic, ap *alteredPartition, below int64,
+) kafka.ErrorCode {
+	p, code := ledPartition(from, topic, ap)
+	if code == kafka.ErrNone && below > p.DeletedBelow {
+		r := metarecord.NewPartitionChange()
+		r.TopicID, r.PartitionID = topic.ID, p.ID
+		r.DeletedBelow, r.DeletedEpoch = below, p.LeaderEpoch
+		x.records = append(x.records, r)
+	}
+	return code
 }
 
 // checkAlter validates the request for one partition and returns the new ISR.

@@ -41,6 +41,7 @@ type change struct {
 	isr, elr, lastKnown []int32
 	doubtful            []metarecord.DoubtfulReplica
 	leader              int32
+	planned             []int32 // see metaimage.Partition.PlannedLeader
 	recovery            int8
 	dirs                []kafka.UUID
 	elected             bool // the change bumps the leader epoch
@@ -59,7 +60,7 @@ func (x *decisionBuilder) newChange(topic *metaimage.Topic, p *metaimage.Partiti
 		endOf:    func(b int32) (metarecord.PartitionEnd, bool) { return x.endOf(b, topic.ID, p.ID) },
 		replicas: p.Replicas, adding: p.Adding, removing: p.Removing,
 		isr: p.ISR, elr: p.ELR, lastKnown: p.LastKnownELR, doubtful: p.Doubtful,
-		leader: p.Leader, recovery: p.Recovery, dirs: p.Directories,
+		leader: p.Leader, planned: p.PlannedLeader, recovery: p.Recovery, dirs: p.Directories,
 	}
 }
 
@@ -225,6 +226,7 @@ func (c *change) record(force bool) *metarecord.PartitionChange {
 		{c.p.ISR, c.isr, &r.ISR},
 		{c.p.ELR, c.elr, &r.EligibleLeaderReplicas},
 		{c.p.LastKnownELR, c.lastKnown, &r.LastKnownELR},
+		{c.p.PlannedLeader, c.planned, &r.PlannedLeader},
 	}
 	for _, l := range lists {
 		if !slices.Equal(l.from, l.to) {

@@ -165,16 +165,6 @@ func (c *change) prefer(b, other int32) bool {
 	return c.live(b) && !c.live(other)
 }
 
-// electPreferred moves leadership to the preferred replica if it can take over.
-func (c *change) electPreferred() bool {
-	b := c.preferred()
-	if c.leader == b || !c.mayTakeOver(b) {
-		return false
-	}
-	c.lead(b)
-	return true
-}
-
 // mayTakeOver reports whether a preferred leader election may choose a replica.
 func (c *change) mayTakeOver(b int32) bool {
 	return slices.Contains(c.isr, b) && c.electable(b) && !c.shunned(b)

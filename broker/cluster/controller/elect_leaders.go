@@ -103,10 +103,9 @@ func (x *decisionBuilder) electOne(election int8, name string, topic *metaimage.
 		if c.shunned(preferred) {
 			return reject(kafka.ErrPreferredLeaderNotAvailable, "The preferred leader is slow, or a link to it or from it is broken. Run moldau doctor.")
 		}
-		if !c.electPreferred() {
+		if !x.electPreferred(c) {
 			return reject(kafka.ErrPreferredLeaderNotAvailable, "The preferred leader was not available.")
 		}
-		x.records = append(x.records, c.record(false))
 		return rp
 	}
 	if p.Leader != metaimage.NoLeader {

@@ -45,6 +45,7 @@ func TestElectLeaders(t *testing.T) {
 				partitionRecord(-1, []int32{4}, []int32{4}),
 			)...)
 			reply := f.Handle(f.now, &kmsg.ElectLeadersRequest{Version: 2, ElectionType: c.election, Topics: c.topics}).Reply.(*kmsg.ElectLeadersResponse)
+			f.catchUp()
 			got := results{}
 			for _, topic := range reply.Topics {
 				for _, p := range topic.Partitions {

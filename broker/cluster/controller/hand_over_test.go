@@ -59,6 +59,7 @@ func TestHandOverPausesRebalance(t *testing.T) {
 		leader int32
 	}{{time.Second, 3}, {59 * time.Second, 3}, {time.Minute, 1}} {
 		f.commit(f.rebalance(Times{Mono: f.now.Mono.Add(c.after)}))
+		f.catchUp()
 		if got := f.orders(0).Leader; got != c.leader {
 			t.Errorf("broker %d leads after %v, want %d", got, c.after, c.leader)
 		}

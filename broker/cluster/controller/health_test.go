@@ -32,6 +32,7 @@ func (f *fixture) run(d time.Duration, all reports) {
 
 func (f *fixture) wantPartition(leader int32, isr ...int32) {
 	f.t.Helper()
+	f.catchUp()
 	p := f.orders(0)
 	if p.Leader != leader || !slices.Equal(slices.Sorted(slices.Values(p.ISR)), isr) {
 		f.t.Fatalf("leader %d with the ISR %v, want %d with %v", p.Leader, p.ISR, leader, isr)

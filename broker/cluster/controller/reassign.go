@@ -119,6 +119,9 @@ func (c *change) retarget(img *metaimage.Image, target []int32) {
 	// not an original replica, and it is dropped with the other removed replicas.
 	c.adding = append(slices.Clone(c.p.Adding), minus(target, c.p.Replicas)...)
 	c.removing = leaving
+	if !slices.Equal(merged, c.p.Replicas) || !slices.Equal(leaving, c.p.Removing) {
+		c.planned = nil
+	}
 	c.replicas, c.dirs = merged, dirs
 }
 

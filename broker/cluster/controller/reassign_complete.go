@@ -113,7 +113,7 @@ func (m *Machine) reassignedBy(records []metarecord.Record) []kafka.TopicPartiti
 // complete completes a partition's reassignment if that cannot lose data (C3). All new replicas
 // must be in the ISR. At least min.insync.replicas of the remaining replicas must be in the ISR,
 // none of them marked, and one of them must be the leader or electable. Until then complete changes
-// nothing, and the old replicas stay.
+// nothing, and the old replicas stay. A leader that is removed hands over first.
 //
 // A derived min.insync.replicas follows the new replication factor in the same batch. It is not
 // lowered while another partition has fewer in-sync replicas than the new value.
@@ -143,8 +143,13 @@ func (x *decisionBuilder) complete(id kafka.TopicPartition) []metarecord.Record 
 	c.policy.minInsync = min(minInsync, len(stay))
 	c.keepOnly(stay)
 	if !slices.Contains(stay, c.leader) {
-		if _, ok := c.candidate(c.isr); !ok {
+		successor, ok := c.candidate(c.isr)
+		if !ok {
 			return nil
+		}
+		if x.plansLeaders() {
+			x.planSuccessor(topic, p, successor)
+			return x.records
 		}
 	}
 	c.settle()

@@ -38,9 +38,7 @@ func (m *Machine) rebalance(t Times) []metarecord.Record {
 			if i, ok := m.sessions.find(preferred); ok && m.sessions.list[i].isCorrupt(kafka.TopicPartition{Topic: topic.ID, Partition: p.ID}, t.Mono) {
 				continue
 			}
-			if c.electPreferred() {
-				x.records = append(x.records, c.record(false))
-			}
+			x.electPreferred(c)
 		}
 	}
 	return x.records

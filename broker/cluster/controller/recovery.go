@@ -35,6 +35,7 @@ func Recovered(
 			p := *r
 			p.EligibleLeaderReplicas, _ = RecoveryCandidates(img.Topic(r.TopicID).Partition(r.PartitionID), lostBrokers)
 			p.Leader, p.ISR, p.Doubtful = metaimage.NoLeader, nil, nil
+			p.PlannedLeader = nil
 			p.LeaderEpoch, p.PartitionEpoch = JumpEpoch(r.LeaderEpoch)+recoveredEpochRest, JumpEpoch(r.PartitionEpoch)
 			records = append(records, &p)
 		case *metarecord.NoOp:

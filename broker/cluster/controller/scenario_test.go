@@ -91,6 +91,7 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 	switch d.Cmd {
 	case "activate":
 		cfg := testConfig()
+		cfg.FirstLevel = int16(metaimage.LevelOldest) // the scripts have no leaders that could hand over
 		cfg.DefaultReplicationFactor = int16(a.num("rf", 0))
 		cfg.RaisedTopics = a.list("raised")
 		cfg.RebalanceInterval = time.Duration(a.num("rebalance", 0)) * time.Millisecond

@@ -30,6 +30,8 @@ type leadership struct {
 	waiting []waiting
 	// propagating holds the replies whose records are committed but have not reached all brokers.
 	propagating []waiting
+	// elections holds the replies that wait for leaders to hand over.
+	elections []awaitedElections
 	// unconfirmed holds the reads that wait for leadership to be confirmed. See confirm.
 	unconfirmed []waiting
 	next        int64 // offset of the next record
@@ -128,6 +130,9 @@ func (l *loop) resign() {
 	for _, w := range slices.Concat(o.waiting, o.propagating, o.unconfirmed) {
 		w.reply(controller.NotController(w.req))
 	}
+	for _, e := range o.elections {
+		e.reply(controller.NotController(e.req))
+	}
 	mark.Hit("quorum.deposed")
 	l.cfg.Events.Emit(OfficeLost{Node: l.cfg.Machine.NodeID, Epoch: o.epoch, Waiting: len(o.waiting)})
 }
@@ -178,7 +183,10 @@ func (l *loop) handle(r request) {
 		return
 	}
 	w := waiting{after: d.After, req: r.req, resp: d.Reply, reply: r.reply}
+	pending := controller.PendingElectionsOf(l.machine.Image(), d.Reply)
 	switch {
+	case len(pending) > 0:
+		l.leadership.elections = append(l.leadership.elections, awaitedElections{w, pending, t.Mono.Add(electionWaitMax)})
 	case d.After >= l.feed.next:
 		l.leadership.waiting = append(l.leadership.waiting, w)
 	case waitsForBrokers(r.req): // it may repeat a change that has not reached all brokers

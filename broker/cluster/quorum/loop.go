@@ -253,6 +253,7 @@ func (l *loop) tick() time.Duration {
 		l.wakeFetches()
 	}
 	next = min(next, l.expireFetches(t.Mono))
+	l.releaseElections()
 	l.maybeSnapshot(t.Mono)
 	l.confirm()
 	if invariant.Enabled {

@@ -1,6 +1,7 @@
 package uplink
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -10,13 +11,14 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/internal/protocol/extension"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 const (
 	alterVersion = 3
 	// alterationsLen is the nominal capacity of the inbox. Proposals may exceed it without
-	// blocking, because each replica has at most one outstanding.
+	// blocking, because each replica has only a few outstanding.
 	alterationsLen = 1 << 10
 	// alterPartitionsMax is the maximum number of partitions in one request.
 	alterPartitionsMax = 10_000
@@ -164,6 +166,13 @@ func alterRequest(node int32, epoch int64, list []Alteration) *kmsg.AlterPartiti
 		p.LeaderRecoveryState = metaimage.Recovering
 		if a.Recovered {
 			p.LeaderRecoveryState = metaimage.Recovered
+		}
+		switch a.Kind {
+		case replica.ProposeHandOver:
+			p.UnknownTags.Set(extension.TagHandOver, []byte{})
+		case replica.ProposeDeletion:
+			p.UnknownTags.Set(extension.TagDeletion, binary.BigEndian.AppendUint64(nil, uint64(a.DeletedBelow)))
+		case replica.ProposeISR:
 		}
 		for _, m := range a.ISR {
 			member := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()

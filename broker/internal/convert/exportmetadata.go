@@ -130,6 +130,7 @@ func (ex *exporter) exportRecord(img *metaimage.Image, record metarecord.Record,
 		}
 		p.Leader, p.LeaderEpoch, p.PartitionEpoch = metaimage.NoLeader, p.LeaderEpoch+1, p.PartitionEpoch+1
 		p.EligibleLeaderReplicas, p.LastKnownELR, p.Doubtful, p.Directories = nil, nil, nil, nil
+		p.PlannedLeader, p.DeletedBelow, p.DeletedEpoch = nil, 0, 0
 		if version >= versionDirectories {
 			p.Directories = assignedDirectories(r)
 		}

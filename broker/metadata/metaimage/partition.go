@@ -43,6 +43,14 @@ type Partition struct {
 	// each with its last epoch and log end offset. Such a member is called marked.
 	Doubtful []metarecord.DoubtfulReplica
 
+	// PlannedLeader has the ISR member that takes over when it has all of the leader's records, or is empty.
+	PlannedLeader []int32
+
+	// The records below DeletedBelow with leader epochs up to DeletedEpoch are deleted. The leader records
+	// only the deletions that a replica outside the ISR may have missed.
+	DeletedBelow int64
+	DeletedEpoch int32
+
 	// Root describes the part of the log that is in the object store. It is nil if the partition
 	// never had one.
 	Root *metarecord.Root
@@ -93,7 +101,8 @@ func partitionOf(r *metarecord.Partition) *Partition {
 		ID: r.PartitionID, Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
 		Recovery: r.LeaderRecoveryState, Replicas: r.Replicas, ISR: r.ISR, ELR: r.EligibleLeaderReplicas,
 		LastKnownELR: r.LastKnownELR, Removing: r.RemovingReplicas, Adding: r.AddingReplicas,
-		Directories: r.Directories, Doubtful: r.Doubtful, unknown: r.Unknown,
+		Directories: r.Directories, Doubtful: r.Doubtful, PlannedLeader: r.PlannedLeader, unknown: r.Unknown,
+		DeletedBelow: r.DeletedBelow, DeletedEpoch: r.DeletedEpoch,
 	}
 }
 
@@ -104,7 +113,8 @@ func (p *Partition) record(topic kafka.UUID) *metarecord.Partition {
 		RemovingReplicas: p.Removing, AddingReplicas: p.Adding, Leader: p.Leader,
 		LeaderRecoveryState: p.Recovery, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		Directories: p.Directories, EligibleLeaderReplicas: nilIfEmpty(p.ELR), LastKnownELR: nilIfEmpty(p.LastKnownELR),
-		Doubtful: nilIfEmpty(p.Doubtful), Unknown: p.unknown,
+		Doubtful: nilIfEmpty(p.Doubtful), PlannedLeader: p.PlannedLeader, Unknown: p.unknown,
+		DeletedBelow: p.DeletedBelow, DeletedEpoch: p.DeletedEpoch,
 	}
 }
 
@@ -123,6 +133,9 @@ func (p *Partition) change(r *metarecord.PartitionChange) *Partition {
 	if r.LeaderRecoveryState >= 0 {
 		q.Recovery = r.LeaderRecoveryState
 	}
+	if r.DeletedBelow > 0 {
+		q.DeletedBelow, q.DeletedEpoch = r.DeletedBelow, r.DeletedEpoch
+	}
 	setUnlessNil(&q.ISR, r.ISR)
 	setUnlessNil(&q.Replicas, r.Replicas)
 	setUnlessNil(&q.Removing, r.RemovingReplicas)
@@ -131,6 +144,10 @@ func (p *Partition) change(r *metarecord.PartitionChange) *Partition {
 	setUnlessNil(&q.ELR, r.EligibleLeaderReplicas)
 	setUnlessNil(&q.LastKnownELR, r.LastKnownELR)
 	setUnlessNil(&q.Doubtful, r.Doubtful)
+	setUnlessNil(&q.PlannedLeader, r.PlannedLeader)
+	if len(q.PlannedLeader) > 0 && (q.Leader != p.Leader || !q.InISR(q.PlannedLeader[0])) {
+		q.PlannedLeader = nil
+	}
 	return &q
 }
 

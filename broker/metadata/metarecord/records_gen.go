@@ -376,6 +376,9 @@ type Partition struct {
 	EligibleLeaderReplicas []int32           // from version 2, nil is null, tag 1
 	LastKnownELR           []int32           // from version 2, nil is null, tag 2
 	Doubtful               []DoubtfulReplica // nil is null, tag 10000
+	PlannedLeader          []int32           // nil is null, tag 10001
+	DeletedBelow           int64             // tag 10002
+	DeletedEpoch           int32             // tag 10003
 	// Unknown holds unrecognized tagged fields, unchanged and in order.
 	Unknown []Tag
 }
@@ -445,6 +448,24 @@ func (m *Partition) appendTo(dst []byte, version int16) []byte {
 		for i := range m.Doubtful {
 			dst = m.Doubtful[i].appendTo(dst, version)
 		}
+		dst = w.end(dst)
+	}
+	if m.PlannedLeader != nil {
+		dst = w.begin(dst, extension.TagPlannedLeader)
+		dst = appendCount(dst, len(m.PlannedLeader), m.PlannedLeader == nil)
+		for i := range m.PlannedLeader {
+			dst = appendUint32(dst, uint32(m.PlannedLeader[i]))
+		}
+		dst = w.end(dst)
+	}
+	if m.DeletedBelow != 0 {
+		dst = w.begin(dst, extension.TagDeletedBelow)
+		dst = appendUint64(dst, uint64(m.DeletedBelow))
+		dst = w.end(dst)
+	}
+	if m.DeletedEpoch != 0 {
+		dst = w.begin(dst, extension.TagDeletedEpoch)
+		dst = appendUint32(dst, uint32(m.DeletedEpoch))
 		dst = w.end(dst)
 	}
 	return w.finish(dst)
@@ -522,6 +543,17 @@ func (m *Partition) readFrom(r *reader, version int16) {
 					m.Doubtful[i].readFrom(r, version)
 				}
 			}
+		case extension.TagPlannedLeader:
+			if n, ok := r.count(4, true); ok {
+				m.PlannedLeader = make([]int32, n)
+				for i := range m.PlannedLeader {
+					m.PlannedLeader[i] = r.Int32()
+				}
+			}
+		case extension.TagDeletedBelow:
+			m.DeletedBelow = r.Int64()
+		case extension.TagDeletedEpoch:
+			m.DeletedEpoch = r.Int32()
 		default:
 			m.Unknown = append(m.Unknown, s.unknown(r))
 		}
@@ -604,6 +636,9 @@ type PartitionChange struct {
 	EligibleLeaderReplicas []int32           // from version 2, nil is null, tag 6
 	LastKnownELR           []int32           // from version 2, nil is null, tag 7
 	Doubtful               []DoubtfulReplica // nil is null, tag 10000
+	PlannedLeader          []int32           // nil is null, tag 10001
+	DeletedBelow           int64             // tag 10002
+	DeletedEpoch           int32             // tag 10003
 	// Unknown holds unrecognized tagged fields, unchanged and in order.
 	Unknown []Tag
 }
@@ -695,6 +730,24 @@ func (m *PartitionChange) appendTo(dst []byte, version int16) []byte {
 		}
 		dst = w.end(dst)
 	}
+	if m.PlannedLeader != nil {
+		dst = w.begin(dst, extension.TagPlannedLeader)
+		dst = appendCount(dst, len(m.PlannedLeader), m.PlannedLeader == nil)
+		for i := range m.PlannedLeader {
+			dst = appendUint32(dst, uint32(m.PlannedLeader[i]))
+		}
+		dst = w.end(dst)
+	}
+	if m.DeletedBelow != 0 {
+		dst = w.begin(dst, extension.TagDeletedBelow)
+		dst = appendUint64(dst, uint64(m.DeletedBelow))
+		dst = w.end(dst)
+	}
+	if m.DeletedEpoch != 0 {
+		dst = w.begin(dst, extension.TagDeletedEpoch)
+		dst = appendUint32(dst, uint32(m.DeletedEpoch))
+		dst = w.end(dst)
+	}
 	return w.finish(dst)
 }
 
@@ -776,6 +829,17 @@ func (m *PartitionChange) readFrom(r *reader, version int16) {
 					m.Doubtful[i].readFrom(r, version)
 				}
 			}
+		case extension.TagPlannedLeader:
+			if n, ok := r.count(4, true); ok {
+				m.PlannedLeader = make([]int32, n)
+				for i := range m.PlannedLeader {
+					m.PlannedLeader[i] = r.Int32()
+				}
+			}
+		case extension.TagDeletedBelow:
+			m.DeletedBelow = r.Int64()
+		case extension.TagDeletedEpoch:
+			m.DeletedEpoch = r.Int32()
 		default:
 			m.Unknown = append(m.Unknown, s.unknown(r))
 		}

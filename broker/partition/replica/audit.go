@@ -58,7 +58,10 @@ func (r *Replica) auditStep(was stepView, requests int, ready *Ready) {
 	}
 	invariant.Expect(r.hw <= r.leo && r.durable <= r.leo && (r.truncating() || r.leo <= r.log.Next() && r.startDurable <= r.log.LogStart()), "replica: the offsets are out of order")
 	invariant.Expect(r.hw >= was.HighWatermark || r.truncating() || was.truncating, "replica: the high watermark falls without a truncation")
-	invariant.Expect(r.leading() == (r.role.Leader == r.cfg.NodeID) || !r.leading() && (r.truncating() || r.role.Root != nil || r.role.Mirror != nil), "replica: the role is not taken")
+	_, missed := r.missedDeletion()
+	waits := r.truncating() || r.role.Root != nil || r.role.Mirror != nil || missed
+	invariant.Expect(r.leading() == (r.role.Leader == r.cfg.NodeID) || (!r.leading() && waits),
+		"replica: the role is not taken")
 	invariant.Expect(!r.outdated || !r.inISROrELR(), "replica: a member of the ISR or ELR may discard its log")
 	invariant.Expect(!r.Streaming() || (r.state == roleFollower && r.writable()), "replica: a stream outlives its leader or its log")
 	invariant.Expect(!was.streaming || r.Streaming() || ready.StreamEnded != noStream, "replica: the fetcher is not notified of the end of a stream")
@@ -86,6 +89,11 @@ func (r *Replica) auditEvents(was stepView, ready *Ready) {
 			proposals++
 		}
 	}
+	for _, p := range ready.Proposals[was.proposals:] {
+		if p.Kind != ProposeISR { // it has no event
+			proposals++
+		}
+	}
 	raised := r.truncating() || r.log.LogStart() <= was.LogStart
 	for i := range ready.Ops[was.ops:] {
 		switch op := &ready.Ops[was.ops+i]; {
@@ -105,15 +113,16 @@ func (r *Replica) auditEvents(was stepView, ready *Ready) {
 // auditQueues checks that only a leader has waiting requests, and that none of them is complete.
 func (r *Replica) auditQueues() {
 	invariant.Expect(r.leading() || r.waiting() == 0, "replica: a request waits on a replica that does not lead")
-	for queue, reached := range [...]int64{leaderQueue: r.committable(), allQueue: r.hw} {
+	for queue, reached := range [...]int64{leaderQueue: r.reached(leaderQueue), allQueue: r.hw} {
 		q := &r.waits[queue].ring
 		for i := range q.Len() {
 			end := q.At(i).end
 			invariant.Expect(reached < end && end <= r.log.Next() && (i == 0 || q.At(i-1).end <= end), "replica: a waiting request is complete, out of order or not in the log")
 		}
 	}
+	stored := min(r.storedStart(), r.recordedStart())
 	for i := range r.deletes.Len() {
-		invariant.Expect(r.tiered() || len(r.role.ISR) < r.role.MinISR || r.deletes.At(i).offset > r.storedStart(), "replica: a complete deletion is waiting")
+		invariant.Expect(r.tiered() || len(r.role.ISR) < r.role.MinISR || r.deletes.At(i).offset > stored, "replica: a complete deletion is waiting")
 	}
 	for i := range r.flushes.points.Len() {
 		f := r.flushes.points.At(i)
@@ -164,6 +173,7 @@ func (r *Replica) dueISR(now Times) (isr, whole []int32) {
 			continue
 		}
 		complete := f.epoch >= 0 && f.durable >= max(0, r.hw, r.epochStart) && f.logStart >= r.log.LogStart() && r.recoveredWith(f.durable)
+		complete = complete && !r.lacksAcknowledged(f)
 		if member && complete && slices.Contains(r.role.Doubted, b) {
 			whole = append(whole, b)
 		}

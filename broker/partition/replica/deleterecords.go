@@ -2,12 +2,14 @@ package replica
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/guard"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // deleteWait is a DeleteRecords request that waits until the log start offset is durable.
@@ -98,6 +100,9 @@ func (r *Replica) releaseDeletes(ready *Ready) {
 	start := r.minDurableStart()
 	if r.tiered() {
 		start = min(start, r.committedStart())
+	} else if start > r.recordedStart() {
+		r.proposeDeletion(start, ready)
+		start = r.recordedStart()
 	}
 	for n := r.deletes.Len(); n > 0; n-- {
 		w := *r.deletes.Front()
@@ -128,4 +133,56 @@ func (r *Replica) minDurableStart() int64 {
 		}
 	}
 	return start
+}
+
+// recordedStart returns the offset up to which a deletion is safe from unclean elections. A replica outside
+// the ISR may not know the deletion, so the metadata must have it.
+func (r *Replica) recordedStart() int64 {
+	if !r.role.RecordsDeletions || len(r.role.ISR) == len(r.role.Replicas) {
+		return math.MaxInt64
+	}
+	return r.role.DeletedBelow
+}
+
+// proposeDeletion asks the controller to record a deletion. Tick makes it repeat the request.
+func (r *Replica) proposeDeletion(offset int64, ready *Ready) {
+	if offset > r.isr.deletionProposed {
+		r.isr.deletionProposed = offset
+		ready.Proposals = append(ready.Proposals, Proposal{
+			Kind: ProposeDeletion, ID: r.cfg.ID, LeaderEpoch: r.role.LeaderEpoch, DeletedBelow: offset,
+		})
+	}
+}
+
+// missedDeletion returns the offset below which the metadata shows the records as deleted, if the log starts
+// below it. Records that were written after the deletion are not affected.
+func (r *Replica) missedDeletion() (end int64, missed bool) {
+	end = r.role.DeletedBelow
+	if end <= r.log.LogStart() || r.tiered() || r.readOnly() {
+		return 0, false
+	}
+	for _, e := range r.log.Epochs().Entries() {
+		if e.Epoch > r.role.DeletedEpoch && e.Offset < r.log.Next() {
+			end = min(end, e.Offset)
+		}
+	}
+	return end, end > r.log.LogStart()
+}
+
+// followDeletion applies a missed deletion to the log of an elected replica, which then leads.
+func (r *Replica) followDeletion(now Times, ready *Ready) {
+	if r.state != roleElected || !r.settled() {
+		return
+	}
+	switch end, missed := r.missedDeletion(); {
+	case !missed:
+	case end > r.leo:
+		r.restart(now, end, nil, ready)
+	default:
+		mark.Hit("replica.elected-behind-deletion")
+		r.raiseLogStart(end, 0, ready)
+		r.hw = max(r.hw, end) // only committed records are deleted
+		r.log.Producers().HighWatermark(r.hw)
+		r.takeRole(now, false, ready)
+	}
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/seglog"
@@ -94,6 +95,19 @@ func (ReplicaOffline) Kind() string      { return "replica-offline" }
 func (ReplicaOffline) Level() slog.Level { return slog.LevelError }
 func (e ReplicaOffline) Attrs() []slog.Attr {
 	return e.attrs(slog.String("reason", e.Reason))
+}
+
+// HandOverPostponed reports that a planned change of the leader did not complete within DrainMax.
+type HandOverPostponed struct {
+	Source
+	Successor int32
+	Backoff   time.Duration
+}
+
+func (HandOverPostponed) Kind() string      { return "handover-postponed" }
+func (HandOverPostponed) Level() slog.Level { return slog.LevelInfo }
+func (e HandOverPostponed) Attrs() []slog.Attr {
+	return e.attrs(slog.Int("successor", int(e.Successor)), slog.Duration("backoff", e.Backoff))
 }
 
 // AppendsRefused reports that the disk is full and that the offsets from Offset were rolled back.

@@ -13,7 +13,8 @@ import (
 //
 // The encoding omits request tokens, the number of the latest attempt (see Attempt), and the times
 // of the next checks for retention, idle producers and rejected batches. It also omits state that
-// only speeds up reads or suppresses repeated disk-full events, or that matters only for compacted batches.
+// only speeds up reads or suppresses repeated disk-full events, or that matters only for compacted batches
+// or for the time of a handover.
 func (r *Replica) AppendState(b []byte, now clock.Mono) []byte {
 	b = append(b, byte(r.state)|byte(r.logState)<<4, bits(r.isr.inFlight, r.isr.unsure, r.isr.renew, r.role.Recovering), byte(r.standing)|byte(r.start)<<4)
 	if r.offline() {
@@ -47,6 +48,10 @@ func (r *Replica) AppendState(b []byte, now clock.Mono) []byte {
 	}
 	b = appendInts(b, r.epochStart, int64(r.isr.begins), until(r.isr.retryAt, now))
 	b = appendIDs(appendIDs(b, r.isr.adding), r.isr.removing)
+	if h := &r.handOver; r.handsOver() {
+		b = append(b, bits(r.shuttingDown, h.attempt.draining, r.isr.handOverOffered))
+		b = appendInts(b, until(h.attempt.until, now), int64(h.attempt.backoff), until(r.isr.offerAt, now))
+	}
 	for i := range r.followers {
 		b = r.appendFollower(b, &r.followers[i], now)
 	}
@@ -72,10 +77,10 @@ func (r *Replica) Attempt() (attempt uint64, waiting bool) { return r.isr.attemp
 
 func (role *Role) appendState(b []byte) []byte {
 	b = appendInts(b, int64(role.Leader), int64(role.LeaderEpoch), int64(role.PartitionEpoch), int64(role.MinISR), role.BrokerEpoch)
-	for _, ids := range [][]int32{role.ISR, role.ELR, role.Replicas, role.Doubted} {
+	for _, ids := range [][]int32{role.ISR, role.ELR, role.Replicas, role.Doubted, role.PlannedLeader} {
 		b = appendIDs(b, ids)
 	}
-	b = appendInts(b, int64(len(role.BrokerEpochs)))
+	b = appendInts(b, role.DeletedBelow, int64(role.DeletedEpoch), int64(len(role.BrokerEpochs)))
 	b = appendInts(b, role.BrokerEpochs...)
 	return append(append(b, byte(len(role.Addable))), bits(role.Addable...))
 }

@@ -24,6 +24,11 @@ type isrChange struct {
 	// the committed ISR. The slices are never modified in place.
 	adding, removing []int32
 	retryAt          clock.Mono
+	// handOverOffered is set once the controller may elect the planned leader. The request is repeated at offerAt.
+	handOverOffered bool
+	offerAt         clock.Mono
+	// deletionProposed is the offset of the last ProposeDeletion since the last tick.
+	deletionProposed int64
 	// proposed is the latest proposal, and rejected reports that it was rejected or got no
 	// response. They are used only for events.
 	proposed ISRProposed
@@ -197,6 +202,9 @@ func (r *Replica) mayJoin(f *follower) bool {
 	// The previous leader may have committed records up to the start of this epoch, although this
 	// leader's high watermark is still lower.
 	if r.enforces(guard.L5EpochStart) && f.durable < r.epochStart {
+		return false
+	}
+	if r.lacksAcknowledged(f) {
 		return false
 	}
 	// A leader with a lower log start offset would expose deleted records again (P4).

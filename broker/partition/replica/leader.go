@@ -13,6 +13,7 @@ type leaderState struct {
 	followers  []follower // the other Replicas, in order
 	recopying  []int32    // the followers that must discard their logs; see logCopied
 	isr        isrChange
+	handOver   handOver
 	markers    markerSearch
 	// uncleanEpoch is the latest leader epoch in which the partition was recovering from an unclean
 	// election, or 0. A restart forgets it.

@@ -17,6 +17,9 @@ type Replica struct {
 
 	state    roleState
 	logState logState
+
+	shuttingDown bool // see Leave
+
 	offsets
 	history
 	leaderState

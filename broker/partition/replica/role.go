@@ -49,6 +49,7 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 		r.history = history{standing: seglog.Intact, start: startVerified} // added to the ISR, or elected
 	}
 	r.rewind(now, ready)
+	r.followDeletion(now, ready)
 	r.followRoot(ready)
 	r.advance(now, ready)
 	r.propose(now, ready)
@@ -71,6 +72,7 @@ func (role *Role) clone() Role {
 	c := *role
 	c.ISR, c.ELR, c.Replicas, c.Doubted = slices.Clone(role.ISR), slices.Clone(role.ELR), slices.Clone(role.Replicas), slices.Clone(role.Doubted)
 	c.BrokerEpochs, c.Addable = slices.Clone(role.BrokerEpochs), slices.Clone(role.Addable)
+	c.PlannedLeader = slices.Clone(role.PlannedLeader)
 	return c
 }
 
@@ -133,6 +135,10 @@ func (r *Replica) mayLead(newEpoch bool, ready *Ready) bool {
 	if r.rewindDue() {
 		return false
 	}
+	// Deleted records must not return, even after an unclean election (P4).
+	if _, missed := r.missedDeletion(); missed {
+		return false
+	}
 	// Uploaded records survive even an unclean election, so their offsets are taken (rule T3).
 	if (newEpoch || !r.leading()) && r.behindTier() {
 		mark.Hit("replica.elected-behind-tier")
@@ -169,6 +175,7 @@ func (r *Replica) lead(now Times, ready *Ready) {
 	r.state = roleLeader
 	r.forgetLeader(ready)
 	r.epochStart = r.log.Next()
+	r.handOver = handOver{exposed: r.epochStart, acknowledged: r.epochStart}
 	r.wantStart = 0
 	// Another broker may have led since the last epoch that this one saw, and truncated the followers.
 	if r.enforces(guard.L4NewEpoch) {

@@ -60,6 +60,7 @@ func (r *Replica) FollowerStream(now Times, p Position, f Fetch, ready *Ready) F
 func (r *Replica) offerStream(a FetchAnswer, broker int32) FetchAnswer {
 	if a.Code == kafka.ErrNone && a.Diverging.Epoch < 0 && r.inISR(broker) {
 		a.Streams = true
+		a.Urgent = r.handsOver()
 		a.EndEpoch = r.log.EpochBefore(r.sendableEnd())
 	}
 	return a

@@ -41,7 +41,9 @@ func (r *Replica) Tick(now Times, ready *Ready) {
 		r.resume(ready)
 	}
 	r.rewind(now, ready)
+	r.followDeletion(now, ready)
 	r.followRoot(ready)
+	r.isr.deletionProposed = 0
 	if now.Mono >= r.timers.nextRetention || r.timers.retentionSoon {
 		r.timers.nextRetention = now.Mono.Add(r.cfg.RetentionCheck)
 		r.applyRetention(now, ready)

@@ -107,6 +107,13 @@ type Role struct {
 	Addable []bool
 	// Doubted lists the replicas with a doubt mark.
 	Doubted []int32
+	// PlannedLeader has the ISR member to which the leader must hand over, or is empty (rule L8).
+	PlannedLeader []int32
+	// The records below DeletedBelow with leader epochs up to DeletedEpoch are deleted (rule L7).
+	// RecordsDeletions is set if the cluster level allows the leader to raise that offset.
+	DeletedBelow     int64
+	DeletedEpoch     int32
+	RecordsDeletions bool
 	// Recovering reports that LeaderRecoveryState is RECOVERING.
 	Recovering bool
 	// CopiesCompacted reports that a reassignment is adding this replica. The log that it copies may be
@@ -255,6 +262,8 @@ type FetchAnswer struct {
 	// there. EndEpoch is then the leader epoch of the last batch in Plan.
 	Streams  bool
 	EndEpoch int32
+	// Urgent reports that a planned change of the leader waits for the records.
+	Urgent bool
 }
 
 // EpochEnd is the result of OffsetForLeaderEpoch.

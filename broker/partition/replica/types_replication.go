@@ -25,8 +25,19 @@ type Member struct {
 	Epoch  int64
 }
 
-// Proposal is an ISR that the leader requests from the controller with AlterPartition.
+// ProposalKind is the change that a Proposal requests.
+type ProposalKind uint8
+
+// Only ProposeISR has an Attempt. The others are repeated until the metadata shows their effect.
+const (
+	ProposeISR      ProposalKind = iota
+	ProposeHandOver              // elect the planned leader
+	ProposeDeletion              // record a deletion
+)
+
+// Proposal is a change that the leader requests from the controller with AlterPartition.
 type Proposal struct {
+	Kind                        ProposalKind
 	ID                          kafka.TopicPartition
 	LeaderEpoch, PartitionEpoch int32
 	ISR                         []Member
@@ -35,6 +46,8 @@ type Proposal struct {
 	// Recovered is the LeaderRecoveryState to send: RECOVERED, or RECOVERING.
 	Recovered bool
 	Attempt   uint64 // returned in ProposalResult
+	// DeletedBelow is the offset of a ProposeDeletion.
+	DeletedBelow int64
 }
 
 // ProposalResult is the outcome of a Proposal.

@@ -45,6 +45,9 @@ func (r *Replica) reached(queue int) int64 {
 	if queue == allQueue {
 		return r.hw
 	}
+	if r.mayBeReplaced() {
+		return min(r.committable(), max(r.hw, r.handOver.successorsEnd))
+	}
 	return r.committable()
 }
 
@@ -61,6 +64,7 @@ func (r *Replica) release(ready *Ready) {
 }
 
 func (r *Replica) acknowledge(w wait, ready *Ready) {
+	r.handOver.acknowledged = max(r.handOver.acknowledged, w.end)
 	if w.base < 0 {
 		r.reject(w.token, kafka.ErrDuplicateSequenceNumber, "the batch is already in the log, but its offset is no longer known", ready)
 		return

@@ -36,6 +36,7 @@ func (r *Replica) advance(now Times, ready *Ready) {
 	if r.hw > r.leo { // not a Check, whose arguments would be allocated
 		invariant.Unreachable("%s: high watermark %d above LEO %d", r.cfg.ID, r.hw, r.leo)
 	}
+	r.stepHandOver(now, ready)
 	r.release(ready)
 }
 

@@ -54,6 +54,9 @@ type Handle struct {
 	closed     bool
 	paused     bool        // while a move switches to the copy
 	held       []seglog.Op // the operations since the pause began
+
+	deferred  []deferredPart
+	deferring bool // on the shard's list
 }
 
 // Settings is the part of a topic's configuration that the API needs before a request reaches the

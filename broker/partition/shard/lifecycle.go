@@ -23,6 +23,9 @@ func (m *open) on(s *Shard) {
 	if s.probe != nil {
 		m.h.observer = s.probe(probe.Partition{Topic: m.h.Topic, TopicID: m.h.ID.Topic, Index: m.h.ID.Partition}, source{m.h})
 	}
+	if s.leaving {
+		m.h.machine.Leave(s.now, &s.ready)
+	}
 	s.apply(m.h, m.role)
 	s.execute(m.h)
 	s.roleChanged(m.h)

@@ -123,6 +123,10 @@ func (p *Produce) step(s *Shard, i int) {
 		p.left--
 		return
 	}
+	kind := replica.Produce{Batch: part.Batch, Acks: p.Acks, Coordinator: p.Coordinator, Mirror: part.Mirror}
+	if s.deferPart(h, &kind, deferredPart{p, i}) {
+		return
+	}
 	token := uint64(0)
 	if p.Acks != replica.AcksNone {
 		token = s.tokens.add(ref{produce: p, part: i})
@@ -146,7 +150,7 @@ func (p *Produce) step(s *Shard, i int) {
 	s.execute(h)
 }
 
-// admitted resumes a part after the transaction coordinator has responded.
+// admitted resumes a part after the transaction coordinator has responded, or a drain has ended.
 func (p *Produce) admitted(s *Shard, i int, code kafka.ErrorCode) {
 	part := &p.Parts[i]
 	if part.finished || code != kafka.ErrNone {
@@ -178,6 +182,7 @@ func (p *Produce) timeOut(s *Shard) {
 	for i := range p.Parts {
 		if part := &p.Parts[i]; !part.finished {
 			s.tokens.take(part.token) // its ack may arrive much later
+			part.Handle.forgetDeferred(p)
 			part.fail(kafka.ErrRequestTimedOut)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 func (m *Manager) role(img *metaimage.Image, topic string, p *metaimage.Partition) replica.Role {
@@ -16,6 +17,9 @@ func (m *Manager) role(img *metaimage.Image, topic string, p *metaimage.Partitio
 		Recovering: p.Recovery == metaimage.Recovering, BrokerEpoch: m.cfg.BrokerEpoch(),
 		Tiered: m.topic(img, topic).Settings.Tiered, Root: p.Root, Mirror: m.mirrorRole(img, topic, p.ID),
 	}
+	r.PlannedLeader = p.PlannedLeader
+	r.DeletedBelow, r.DeletedEpoch = p.DeletedBelow, p.DeletedEpoch
+	r.RecordsDeletions = img.Level() >= clusterlevel.Version06
 	r.CopiesCompacted = slices.Contains(p.Adding, m.cfg.NodeID)
 	r.BrokerEpochs, r.Addable = make([]int64, len(p.Replicas)), make([]bool, len(p.Replicas))
 	for i, id := range p.Replicas {
@@ -34,9 +38,9 @@ func (m *Manager) role(img *metaimage.Image, topic string, p *metaimage.Partitio
 }
 
 // applyBrokers reapplies the roles of replicas whose partitions are unchanged but whose brokers
-// have changed.
+// have changed. A new cluster level affects all of them.
 func (m *Manager) applyBrokers(img *metaimage.Image, d *metaimage.Delta) {
-	if len(d.Brokers) == 0 {
+	if len(d.Brokers) == 0 && !d.Features {
 		return
 	}
 	given := make(map[kafka.TopicPartition]bool, len(d.Partitions))
@@ -45,7 +49,7 @@ func (m *Manager) applyBrokers(img *metaimage.Image, d *metaimage.Delta) {
 	}
 	for _, h := range m.InOrder() {
 		p := img.Partition(h.ID)
-		if p == nil || given[h.ID] || !slices.ContainsFunc(d.Brokers, p.HasReplica) {
+		if p == nil || given[h.ID] || (!d.Features && !slices.ContainsFunc(d.Brokers, p.HasReplica)) {
 			continue
 		}
 		h.shard.in.Put(&roles{h: h, role: m.role(img, h.Topic, p)})

@@ -83,6 +83,8 @@ type Shard struct {
 	leaders   []int32         // keys of moves, in order of first use
 	closed    []*closeReplica // of this turn
 	hold      *hold           // nil unless a backup holds the shard
+	deferring []*Handle       // replicas with batches that wait for the end of a drain
+	leaving   bool            // the broker is in a controlled shutdown
 }
 
 func newShard(index int, cfg *Config) *Shard {
@@ -123,6 +125,9 @@ func (s *Shard) run() {
 			s.tickAt = s.now.Mono.Add(tickEvery)
 			s.timer.Reset(tickEvery)
 			s.tick()
+		}
+		if len(s.deferring) > 0 {
+			s.resumeDeferred()
 		}
 		if invariant.Enabled {
 			s.auditClosed()
@@ -253,6 +258,7 @@ func (s *Shard) wantTick(at clock.Mono) {
 func (s *Shard) tick() {
 	s.expireHold()
 	s.expire()
+	s.tickDeferring()
 	if len(s.retrying) > 0 {
 		s.retryAdmissions()
 	}

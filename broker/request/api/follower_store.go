@@ -30,7 +30,7 @@ func (c *followerConn) refer(fp *fetchPartition, p *fetchsession.FollowerPart) b
 	}
 	c.sender.Probe()
 	p.UsesStore = c.sender.Granted()
-	if p.UsesStore && p.Streaming() {
+	if p.UsesStore && p.Streaming() && !fp.result.Urgent {
 		fp.referred = c.sender.Refer(fp.handle, fp.result.Plan)
 	}
 	return fp.referred != nil

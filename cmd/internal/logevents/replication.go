@@ -194,6 +194,22 @@ func replicationEvents() []Event {
 			Action: "None during restarts. If a running broker is removed repeatedly, check its disk, network and load.",
 		},
 		{
+			Name:  "handover-postponed",
+			Level: "INFO",
+			Meaning: "A preferred leader election or a reassignment did not complete within two seconds, because the " +
+				"successor did not catch up or no controller responded. Writes resume, and the leader tries again.",
+			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}, {"successor", "its broker ID"}, {Key: "backoff"}},
+			Action: "If the event repeats, run `moldau doctor` to check the successor and the controllers.",
+		},
+		{
+			Name:  "handover-incomplete",
+			Level: "WARN",
+			Meaning: "A controlled shutdown proceeds although an in-sync replica did not catch up within two seconds. " +
+				"If that replica is elected, the last records that were acknowledged with `acks=1` are lost.",
+			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}},
+			Action: "Run `moldau doctor` to find the slow replica. Use `acks=all` for records that must not be lost.",
+		},
+		{
 			Name:    "isr-refused",
 			Level:   "INFO",
 			Meaning: "The controller rejected an ISR change.",

@@ -248,7 +248,7 @@ func (w *world) requestedElection(p *partition, unclean bool) causes {
 	case !w.preferredIsReady(p):
 		return causes{kafka.ErrPreferredLeaderNotAvailable}
 	}
-	w.lead(p, p.replicas[0])
+	w.electPreferred(p)
 	return nil
 }
 

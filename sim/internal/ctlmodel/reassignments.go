@@ -77,8 +77,12 @@ func (w *world) retarget(p *partition, target []int32) {
 	for _, b := range added.list() {
 		p.dirs[b] = onlyDir(w.brokers[b].dirs &^ w.brokers[b].cordoned)
 	}
+	replicas, removing := p.replicas, p.removing
 	p.adding, p.removing = p.adding|added, setOf(p.replicas...)&^setOf(target...)
 	p.replicas = slices.Concat(target, only(p.replicas, p.removing))
+	if !slices.Equal(replicas, p.replicas) || removing != p.removing {
+		p.planned = 0
+	}
 }
 
 // endsReassignment reports whether a decision empties a list of added or removed replicas.
@@ -97,12 +101,15 @@ func completion(r metarecord.Record) *metarecord.PartitionChange {
 // completeReassignments checks that a decision completes only reassignments that are safe, and all
 // safe ones of the partitions that it changes.
 func (w *world) completeReassignments(got *state) {
-	var due []*partition
+	w.dropPlans()
+	var due, unplanned []*partition
 	records := w.last().records
 	for _, r := range records {
 		if c, ok := r.(*metarecord.PartitionChange); ok {
 			if p := w.topicByID(c.TopicID).partition(c.PartitionID); p.changed() && w.mayComplete(p) {
 				due = append(due, p)
+			} else if p.changed() && w.mayPlan(p) {
+				unplanned = append(unplanned, p)
 			}
 		}
 	}
@@ -125,23 +132,26 @@ func (w *world) completeReassignments(got *state) {
 	for _, p := range due {
 		failf("the reassignment of %s did not complete: %v %+v", p, p.replicas, p.roles)
 	}
+	w.planSuccessors(got, unplanned)
 }
 
 // completeWaiting checks the periodic completion of reassignments.
 func (w *world) completeWaiting(take nextDecision, more func() bool) {
 	var due []kafka.TopicPartition
 	for _, p := range w.partitions {
-		if w.mayComplete(p) {
+		if w.mayComplete(p) || w.mayPlan(p) {
 			due = append(due, p.key())
 		}
 	}
 	for len(due) > 0 || more() {
-		if !endsReassignment(take("complete a reassignment")) {
+		records := take("complete a reassignment")
+		if !endsReassignment(records) && !slices.ContainsFunc(records, plansLeader) {
 			failf("a reassignment did not complete: %v", due)
 		}
 		w.verify()
 		due = slices.DeleteFunc(due, func(key kafka.TopicPartition) bool {
-			return !w.mayComplete(w.topicByID(key.Topic).partition(key.Partition))
+			p := w.topicByID(key.Topic).partition(key.Partition)
+			return !w.mayComplete(p) && !w.mayPlan(p)
 		})
 	}
 }
@@ -174,8 +184,13 @@ func (w *world) derivedMinInsync(factor int) metaimage.ConfigValue {
 	return metaimage.ConfigValue{Value: strconv.Itoa(n), Derived: true}
 }
 
-// mayComplete applies C3-reassign and C3-short.
+// mayComplete reports whether a reassignment is safe to complete, and needs no handover first.
 func (w *world) mayComplete(p *partition) bool {
+	return w.isSafeToComplete(p) && !(w.plansLeaders() && p.removing.has(p.leader))
+}
+
+// isSafeToComplete applies C3-reassign and C3-short.
+func (w *world) isSafeToComplete(p *partition) bool {
 	if !p.moving() || p.leader == none {
 		return false
 	}

@@ -227,6 +227,9 @@ type nextDecision func(what string) []metarecord.Record
 // rebalance checks the automatic election of preferred leaders. One decision may move only some.
 func (w *world) rebalance(take nextDecision) {
 	due := slices.DeleteFunc(slices.Clone(w.partitions), func(p *partition) bool {
+		if p.planned.has(p.replicas[0]) {
+			return true
+		}
 		return !w.preferredIsReady(p) || w.active.stalled(p).has(p.replicas[0]) || w.now.Mono < w.session(p.replicas[0]).rebalanceDue[p.key()]
 	})
 	if len(due) == 0 {
@@ -234,8 +237,8 @@ func (w *world) rebalance(take nextDecision) {
 	}
 	take("elect preferred leaders")
 	for i, p := range due {
-		if i == 0 || w.log.Partition(p.key()).LeaderEpoch != p.was.LeaderEpoch {
-			w.lead(p, p.replicas[0])
+		if i == 0 || w.log.Partition(p.key()).PartitionEpoch != p.was.PartitionEpoch {
+			w.electPreferred(p)
 		}
 	}
 	w.verify()

@@ -102,6 +102,7 @@ type roles struct {
 	leader, lastLeader                 int32
 	recovery                           int8
 	isr, elr, adding, removing, marked set
+	planned                            set
 	marks                              [brokersMax]logEnd
 	dirs                               [brokersMax]int32
 }
@@ -238,7 +239,7 @@ func loadBroker(from *metaimage.Broker) broker {
 // loadPartition also checks the rules that hold in every state.
 func loadPartition(t *topic, from *metaimage.Partition) *partition {
 	p := &partition{topic: t, id: from.ID, was: from, replicas: from.Replicas, roles: roles{
-		leader: from.Leader, lastLeader: none, recovery: from.Recovery,
+		leader: from.Leader, lastLeader: none, recovery: from.Recovery, planned: setOf(from.PlannedLeader...),
 		isr: setOf(from.ISR...), elr: setOf(from.ELR...), adding: setOf(from.Adding...), removing: setOf(from.Removing...),
 	}}
 	for _, b := range from.LastKnownELR {

@@ -130,9 +130,9 @@ func (w *world) start() {
 func (w *world) drawActions() []func() {
 	actions := []func(){w.pass, w.pass, w.pass, w.createTopics, w.revive, w.alterPartition}
 	for _, group := range [][]func(){
-		{w.disturb, w.disturb, w.revive, w.alterPartition, w.electLeaders},
+		{w.disturb, w.disturb, w.revive, w.alterPartition, w.electLeaders, w.confirmPlan},
 		{w.disturb, w.assignDirs, w.handOver, w.unregisterBroker, w.registerWrongly, w.failOver},
-		{w.reassign, w.reassign, w.listReassignments, w.alterPartition, w.alterPartition},
+		{w.reassign, w.reassign, w.listReassignments, w.alterPartition, w.alterPartition, w.confirmPlan},
 		{w.createTopics, w.createPartitions, w.deleteTopics, w.limitMutations},
 		{w.alterConfigs, w.alterConfigs, w.alterConfigs, w.alterTenant, w.exhaustTenant},
 		{w.alterMirror, w.propose, w.propose, w.alterTiering},

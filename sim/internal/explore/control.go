@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
@@ -116,6 +117,8 @@ func (w *World) machine(c *control, req kmsg.Request) *controller.Machine {
 		NodeID: 99, ClusterID: clusterID, Configs: settings{w}, Entropy: zero{},
 		SessionTimeout: time.Second, HeartbeatInterval: time.Second, DisconnectGrace: time.Second,
 		DefaultPartitions: 1, Bootstrap: controller.BootstrapFeatures(), Supported: controller.SupportedFeatures(), Out: w.Out,
+		// At this level elections do not wait for a handover, so they can happen in more states.
+		FirstLevel: clusterlevel.Version05,
 	})
 	if r, ok := req.(*kmsg.BrokerRegistrationRequest); ok {
 		w.heartbeatOthers(m, c, r.BrokerID)
