@@ -139,6 +139,32 @@ func TestPromotionReportsALossInACompactedTopic(t *testing.T) {
 	contains(t, out, "the record at offset 1 is the value of its key in only one cluster")
 }
 
+// Later records explain a batch that the source no longer has only if they replace its values.
+func TestResumingMirrorReportsALossInACompactedTopic(t *testing.T) {
+	t.Parallel()
+	from, to := start(t), start(t)
+	later := map[string]string{"a-replaced": "b=later", "b-lost": "c=later"}
+	for topic := range later {
+		from.create(topic, 1, "cleanup.policy=compact")
+		from.write(topic, 0, "a=kept")
+		from.write(topic, 0, "b=precious")
+	}
+	first := runMirror(t, from, to)
+	awaitCopies(t, from, to, "a-replaced", "b-lost")
+	stop(t, first)
+	for topic, record := range later {
+		from.lose(topic, "precious")
+		from.write(topic, 0, record)
+	}
+	runMirror(t, from, to)
+	awaitCopies(t, from, to, "a-replaced", "b-lost")
+	problems := func() string { return fmt.Sprint(to.status().Problems) }
+	wait.Contains(t, waitTimeout, "only the mirror topic has the record at offset 1 of partition b-lost-0", problems)
+	from.write("a-replaced", 0, "d=last")
+	awaitCopies(t, from, to, "a-replaced")
+	must(t, same(strings.Contains(problems(), "a-replaced"), false))
+}
+
 func TestInvalidCommands(t *testing.T) {
 	t.Parallel()
 	c := start(t)

@@ -199,3 +199,27 @@ func TestSitesWithOneAlias(t *testing.T) {
 	clone.await("give each source cluster its own alias")
 	clone.awaitMetric(`problems\{flow="A->B"\} [1-9]`)
 }
+
+// A flow whose offsets topic is missing copies nothing again until the operator asks for it.
+func TestDeletedOffsetsTopicStopsTheFlow(t *testing.T) {
+	t.Parallel()
+	const offsetsTopic = "mm2-offsets.A.internal"
+	a, b := startSite(t), startSite(t)
+	a.create("orders", 1)
+	records := numbered("orders", 0, 0, 10)
+	a.write(records)
+	file := settings(t, a.address, b.address, "emit.heartbeats.enabled=false")
+	maker := startMaker(t, file)
+	b.awaitRecords("A.orders", 0, records)
+	a.check(maker.stop())
+	must(b.admin.DeleteTopic(t.Context(), offsetsTopic))
+
+	maker = startMaker(t, file)
+	maker.await(`topic mm2-offsets.A.internal in cluster B was deleted.*moldau topic create`)
+	if got := must(b.read("A.orders", 0, 0)); len(got) != len(records) {
+		t.Errorf("the remote topic has %d records, want %d", len(got), len(records))
+	}
+	b.create(offsetsTopic, 1, "cleanup.policy=compact")
+	b.awaitRecords("A.orders", 0, slices.Concat(records, records))
+	a.check(maker.stop())
+}

@@ -55,6 +55,8 @@ type copies struct {
 	cleaned bool
 	// match is the result of verifying the target's last batch.
 	match mirroring.Match
+	// unconfirmed reports that match assumes that compaction has removed that batch from the source.
+	unconfirmed bool
 	// consumed is the number of bytes that were used, if a limit of one append left batches unused.
 	consumed int
 	aliased  bool // data is a part of the response
@@ -77,6 +79,8 @@ func (c *cursor) take(fetched *kmsg.FetchResponseTopicPartition) (out copies, er
 			return out, stopError{err}
 		case overlaps && at == 0:
 			out.match = c.compare(b, fetched.HighWatermark)
+			compared := b.Count > 0 && b.Base == c.last.Base
+			out.unconfirmed = out.match == mirroring.Consistent && c.last.Count > 0 && !compared
 		}
 		if out.match == mirroring.Different {
 			return out, stopf("the source has other records at offset %d than the mirror topic: it was truncated or recreated", c.next-1)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/client/mirroring"
 )
@@ -65,7 +66,8 @@ type link struct {
 	bytesMax   int32
 	busy       bool
 	backoff    time.Duration
-	appending  *appends // nil if no append is in progress
+	appending  *appends      // nil if no append is in progress
+	checking   longlock.Lock // lets checkReplaced read one partition at a time
 }
 
 func newLink(c *Copier, lane mirroring.Link, broker int32) *link {
@@ -214,7 +216,7 @@ func (l *link) handle(ctx context.Context, resp *kmsg.FetchResponse) (bytes int)
 			case err != nil:
 				l.fail(p, fmt.Errorf("cannot fetch from source broker %d: %w", l.broker, err))
 			default:
-				l.take(p, fetched, work)
+				l.take(ctx, p, fetched, work)
 			}
 		}
 	}
@@ -225,14 +227,14 @@ func (l *link) handle(ctx context.Context, resp *kmsg.FetchResponse) (bytes int)
 }
 
 // take adds the batches of one partition to work.
-func (l *link) take(p *partition, fetched *kmsg.FetchResponseTopicPartition, work *appends) {
+func (l *link) take(ctx context.Context, p *partition, fetched *kmsg.FetchResponseTopicPartition, work *appends) {
 	if end := fetched.DivergingEpoch.EndOffset; end >= 0 {
 		if err := p.diverged(end); err != nil {
 			l.fail(p, err)
 		}
 		return
 	}
-	from := p.next
+	from, last := p.next, p.last
 	out, err := p.take(fetched)
 	if p.sourceEnd = fetched.HighWatermark; err != nil {
 		l.fail(p, err)
@@ -241,6 +243,9 @@ func (l *link) take(p *partition, fetched *kmsg.FetchResponseTopicPartition, wor
 	doubt := out.match.Doubt(p.Target, from-1)
 	if doubt != "" {
 		l.copier.update(func() { p.progress.doubt = cmp.Or(p.progress.doubt, doubt) })
+	}
+	if out.unconfirmed {
+		l.checkReplaced(ctx, p.assignment, last)
 	}
 	if out.consumed > 0 { // do not fetch more than one append can take
 		p.bytesMax = int32(max(out.consumed, fetchBytesFirst))

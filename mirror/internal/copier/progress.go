@@ -20,6 +20,8 @@ type progress struct {
 	mark           int64
 	// doubt describes tombstones that may have been missed, or records that only one cluster has.
 	doubt string
+	// checkedEnd is the offset after the last batch that was passed to checkReplaced.
+	checkedEnd int64
 }
 
 var errStarting = errors.New("connecting")

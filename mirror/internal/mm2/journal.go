@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/mirror/internal/mm2/batches"
@@ -37,7 +38,7 @@ type journal struct {
 
 // load reads everything that earlier producers have committed. producer must have fenced them.
 func (j *journal) load(ctx context.Context, client *link.Client, producer *txn.Producer) error {
-	offsets, err := client.Ensure(ctx, link.Compacted(j.flow.OffsetsTopic, j.flow.OffsetsPartitions, j.flow.OffsetsReplicas))
+	offsets, err := j.ensureOffsets(ctx, client)
 	if err != nil {
 		return err
 	}
@@ -70,6 +71,27 @@ func (j *journal) load(ctx context.Context, client *link.Client, producer *txn.P
 	defer j.mu.Unlock()
 	j.loaded = true
 	return nil
+}
+
+// ensureOffsets returns the offsets topic. It creates that topic only for a flow that has never run, because an
+// empty one makes the flow copy everything again. The runs topic is created second, so it proves an earlier run.
+func (j *journal) ensureOffsets(ctx context.Context, client *link.Client) (link.Topic, error) {
+	name := j.flow.OffsetsTopic
+	found, err := client.Describe(ctx, []string{name, j.flow.RunsTopic()})
+	if err != nil {
+		return link.Topic{}, err
+	}
+	switch offsets := found.Topic(name); {
+	case offsets.Err == nil:
+		return offsets, nil
+	case !errors.Is(offsets.Err, kerr.UnknownTopicOrPartition):
+		return offsets, fmt.Errorf("cannot use topic %s in cluster %s: %w", name, client.Alias, offsets.Err)
+	case j.offsets.Name != "" || found.Topic(j.flow.RunsTopic()).Err == nil:
+		return offsets, fmt.Errorf("topic %[1]s in cluster %[2]s was deleted, so the flow does not know what it has "+
+			"copied: restore it with 'moldau backup restore --topic %[1]s'; "+
+			"to copy all records again, run 'moldau topic create %[1]s -c cleanup.policy=compact'", name, client.Alias)
+	}
+	return client.Ensure(ctx, link.Compacted(name, j.flow.OffsetsPartitions, j.flow.OffsetsReplicas))
 }
 
 // catchUp reads each partition up to its barrier.
