@@ -110,7 +110,7 @@ soak: ## run all components together on several hosts under faults, and compare 
 	@cd tests/soak && go test -vet=off -run '^TestSoak$$' -count=1 -v -timeout 0 -seed $(or $(SEED),1) -duration $(or $(DURATION),15m) \
 		$(if $(filter-out 0,$(PLANT)),-plant) $(if $(filter-out 0,$(UPGRADE)),-upgrade) $(if $(RELEASE_BINARY),-release-binary $(abspath $(RELEASE_BINARY)))
 
-power-loss: ## cut the power of real ext4 and XFS under load; needs root (ROUNDS=10 for each case, SEED=1, ONLY=xfs/three-nodes)
+power-loss: ## cut the power of real ext4, XFS and btrfs under load; needs root (ROUNDS=10 for each case, SEED=1, ONLY=xfs/three-nodes)
 	@cd tests/cluster && go test -vet=off -run '^TestPowerLoss$$/$(ONLY)' -count=1 -v -timeout 0 -loss-rounds $(or $(ROUNDS),10) -loss-seed $(or $(SEED),1)
 
 half-broken: ## break one of three hosts partly, and time the writes; needs root (DURATION=30s for each fault, OVERLOAD=10m, ONLY=Fault/one-link)

@@ -48,7 +48,7 @@ func (b *Broker) prepareDirectories() error {
 
 func (b *Broker) storeConfig() raftmeta.StoreConfig {
 	return raftmeta.StoreConfig{
-		FS: b.cfg.FS, Clock: b.cfg.Clock, LogDir: b.cfg.Settings.MetadataDir, Reserve: b.reserve,
+		FS: b.cfg.FS, Clock: b.cfg.Clock, LogDir: b.cfg.Settings.MetadataDir, Reserve: b.reserve, Stop: b.stop,
 		OnFailure: func(err error) { b.fail(fmt.Errorf("metadata log: %w", err)) },
 	}
 }
@@ -116,6 +116,10 @@ func (b *Broker) openAll(store *raftmeta.Store) error {
 		if errs[i] != nil {
 			if errors.Is(errs[i], vfs.ErrLocked) {
 				err = errors.Join(err, fmt.Errorf("log directory %s is in use by another process", b.identity.Directories[i].Path))
+				continue
+			}
+			if vfs.IsFull(errs[i]) { // an offline directory would cost its replicas their place in the ISR
+				err = errors.Join(err, fmt.Errorf("%w; free a few MiB and start the node again", errs[i]))
 				continue
 			}
 			b.markOffline(b.identity.Directories[i].Path, errs[i])

@@ -91,8 +91,15 @@ func (f *file) put(c Call, data []byte) (int64, error) {
 
 // store writes as much of data as space allows, and records the op. The caller holds mu.
 func (fsys *FS) store(n *node, data []byte, off int64) (done int64) {
+	var copied int64 // bytes that the old versions of overwritten pages take until the write ends
 	for done < int64(len(data)) {
 		at := off + done
+		if fsys.copyOnWrite && n.cur.page(at/pageBytes).data != nil {
+			copied += pageBytes
+			if fsys.used+copied > fsys.capacity {
+				break
+			}
+		}
 		if !fsys.take(n, at/pageBytes) {
 			break
 		}

@@ -40,6 +40,8 @@ type FS struct {
 	hook     func(Call) error
 	synced   func(name string, writes [][]byte)
 
+	copyOnWrite bool // see SetCopyOnWrite
+
 	noDirect bool
 	accesses []*access   // calls in progress
 	freed    [][]byte    // results of Allocate, oldest first
@@ -68,7 +70,10 @@ func (fsys *FS) SetClock(c clock.Clock) {
 
 // emptyClone returns an FS with the settings of fsys. The caller holds mu.
 func (fsys *FS) emptyClone() *FS {
-	return &FS{locked: map[string]bool{}, lastID: fsys.lastID, capacity: fsys.capacity, clock: fsys.clock, noDirect: fsys.noDirect}
+	return &FS{
+		locked: map[string]bool{}, lastID: fsys.lastID, capacity: fsys.capacity, clock: fsys.clock,
+		noDirect: fsys.noDirect, copyOnWrite: fsys.copyOnWrite,
+	}
 }
 
 // countUsed recomputes used from the reachable files.

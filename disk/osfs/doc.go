@@ -10,6 +10,8 @@
 // O_DSYNC if they are synchronous, and Reserve is fallocate with FALLOC_FL_KEEP_SIZE. Package
 // iothread executes the synchronous writes.
 //
+// On Linux, an FS is also a vfs.StoredReader, and its files implement vfs.Occupier.
+//
 // A full disk and an exhausted quota are reported as vfs.ErrNoSpace, and running out of descriptors
 // as vfs.ErrNoFiles. Other errors come from the operating system and match the io/fs errors with
 // errors.Is.

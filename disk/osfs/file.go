@@ -100,7 +100,7 @@ func (f *file) Size() (int64, error) {
 func (f *file) Name() string { return f.f.Name() }
 
 // Close implements vfs.File. A second call fails with fs.ErrClosed.
-func (f *file) Close() error { return f.f.Close() }
+func (f *file) Close() error { return mapError(f.f.Close()) }
 
 // pathError describes a failed system call on the file.
 func (f *file) pathError(op string, err error) error {

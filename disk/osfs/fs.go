@@ -29,7 +29,7 @@ func (*FS) Open(name string) (vfs.File, error) { return open(name, os.O_RDWR) }
 func (*FS) OpenRead(name string) (vfs.File, error) { return open(name, os.O_RDONLY) }
 
 // Remove implements vfs.FS.
-func (*FS) Remove(name string) error { return os.Remove(name) }
+func (*FS) Remove(name string) error { return mapError(os.Remove(name)) }
 
 // RemoveAll implements vfs.FS.
 func (*FS) RemoveAll(name string) error { return mapError(os.RemoveAll(name)) }

@@ -44,6 +44,8 @@ type Config struct {
 	Direct Availability
 	// CreatesWait makes the creation of a file take as long as a sync, as on a file system that commits its journal.
 	CreatesWait bool
+	// CopyOnWrite makes overwrites need free space, and rules out direct writes.
+	CopyOnWrite bool
 }
 
 // Availability states whether mounts have a feature.
@@ -127,6 +129,9 @@ func New(config Config) *Disk {
 	if config.CapacityBytes == 0 {
 		config.CapacityBytes = capacityDefaultBytes
 	}
+	if config.CopyOnWrite {
+		config.Direct = Never
+	}
 	d := &Disk{
 		config: config, base: config.Timebase, inner: memfs.New(), ledger: ledger{},
 		crash: config.Streams.Stream("disk.crash"), mount: config.Streams.Stream("disk.mount"), cut: config.Streams.Stream("disk.cut"),
@@ -143,6 +148,9 @@ func New(config Config) *Disk {
 	d.marks.direct = config.Marks.Counter("disk.direct")
 	d.marks.noDirect = config.Marks.Counter("disk.nodirect")
 	d.inner.SetCapacity(config.CapacityBytes)
+	if config.CopyOnWrite {
+		d.inner.SetCopyOnWrite()
+	}
 	d.refresh()
 	if config.Clock != nil {
 		d.inner.SetClock(config.Clock)

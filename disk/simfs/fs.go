@@ -213,3 +213,23 @@ func (fsys *FS) Usage(dir string) (usage vfs.Usage, err error) {
 	})
 	return usage, err
 }
+
+// ReadStored implements vfs.StoredReader. It is supported only with Config.CopyOnWrite.
+func (fsys *FS) ReadStored(name string, p []byte, off int64) (n int, err error) {
+	if !fsys.disk.config.CopyOnWrite {
+		return 0, errors.ErrUnsupported
+	}
+	f, err := fsys.OpenRead(name)
+	if err != nil {
+		return 0, err
+	}
+	err = errors.Join(f.Sync(), f.Close()) // the caller states the guarantee
+	if err != nil {
+		return 0, err
+	}
+	err = fsys.inspect(OpRead, name, func() error {
+		n, err = fsys.inner.ReadStored(name, p, off)
+		return err
+	})
+	return n, err
+}

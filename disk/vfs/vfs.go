@@ -20,7 +20,8 @@ import (
 // Errors in addition to fs.ErrNotExist and fs.ErrExist. Test for them with errors.Is.
 var (
 	// ErrNoSpace means that the file system is full (ENOSPC, EDQUOT). A failed write may leave
-	// arbitrary partial data, which the caller must truncate.
+	// arbitrary partial data, which the caller must truncate. On a file system that copies on write,
+	// any change can return it, even an overwrite, a truncation or a removal.
 	ErrNoSpace = errors.New("no space left on device")
 	// ErrNoFiles means that the process or the host cannot open more files (EMFILE, ENFILE). It
 	// also matches ErrNoSpace, because nothing is broken and the same call succeeds later. A caller
@@ -77,7 +78,7 @@ type File interface {
 	// Truncate sets the length. An extension reads as zeros.
 	Truncate(size int64) error
 	// Sync makes the contents and length durable (fdatasync). After an error the unsynced bytes may
-	// be lost even if a later Sync succeeds, so never retry it.
+	// be lost even if a later Sync succeeds, so never retry it without writing them again.
 	Sync() error
 	// Size returns the current length in bytes.
 	Size() (int64, error)
@@ -156,7 +157,11 @@ func ReplaceFile(fsys FS, dir, name string, data []byte) (err error) {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(fmt.Errorf("%w: %w", ErrNotReplaced, err), fsys.Remove(tmp))
 	}
-	if err = fsys.Rename(tmp, path); err != nil {
+	err = fsys.Rename(tmp, path)
+	if IsFull(err) {
+		return errors.Join(fmt.Errorf("%w: %w", ErrNotReplaced, err), fsys.Remove(tmp))
+	}
+	if err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir) // the caller's guarantee: the name is durable

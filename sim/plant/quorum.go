@@ -87,7 +87,10 @@ func quorum() []Plant {
 		{
 			Name: "vote-given-though-not-written", Scenario: "second-candidate", Duration: time.Minute, By: []string{"quorum"},
 			About: "a voter grants a vote that it failed to persist",
-			Edits: []Edit{{"broker/cluster/raftmeta/stablestore.go", "StableStore.set", "if err := s.persist(); err != nil {", "if err := s.persist(); err != nil && key != keyLastVoteCand {"}},
+			Edits: []Edit{{
+				"broker/cluster/raftmeta/stablestore.go", "StableStore.set",
+				"(s.persist); err != nil {", "(s.persist); err != nil && key != keyLastVoteCand {",
+			}},
 		},
 		{
 			Name: "wiped-voter-votes", Scenario: "voter-wiped", By: []string{"quorum", "log-order", "replication", "registers"},

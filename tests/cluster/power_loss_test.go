@@ -42,7 +42,7 @@ func TestPowerLoss(t *testing.T) {
 	}
 	// The usual rounds take turns, so that a short run covers as many kinds as it can.
 	usual := []func(*site){(*site).loseDuringRecovery, (*site).loseAfterKill, (*site).loseDuringStop, (*site).loseUnderLoad, (*site).loseUnderLoad}
-	for _, fileSystem := range []hosts.FileSystem{hosts.Ext4, hosts.XFS} {
+	for _, fileSystem := range []hosts.FileSystem{hosts.Ext4, hosts.XFS, hosts.Btrfs} {
 		t.Run(string(fileSystem), func(t *testing.T) {
 			hosts.RequireDisks(t, fileSystem)
 			survive(t, "one-node", fileSystem, 1, usual...)
@@ -140,7 +140,8 @@ func (s *site) loseDuringStop() {
 	s.start(s.ids...)
 }
 
-// loseOnFullDisk requires that the node starts on the full disk, and continues when there is space again.
+// loseOnFullDisk requires that the node stays online and starts on the full disk, and that it continues when
+// there is space again.
 func (s *site) loseOnFullDisk() {
 	s.load(append(s.someActivities(), ledger.SmallBatches, ledger.MediumBatches)...)
 	before := s.cluster.Log(1)
@@ -151,9 +152,16 @@ func (s *site) loseOnFullDisk() {
 		freeBytes /= 2
 		return wait.Expect(strings.Contains(logSince(before, s.cluster.Log(1)), "appends-refused"), "the node accepts appends on a full disk")
 	}))
+	if s.random.IntN(2) == 0 { // recovery overwrites what the killed node has left in the page cache
+		s.cluster.KillAll()
+		s.disks[1].Fill(0)
+		s.start(1)
+	}
 	s.cutUnderLoad()
 	s.start(1)
 	s.disks[1].Free()
+	failed := strings.Contains(logSince(before, s.cluster.Log(1)), "log-directory-offline")
+	s.must(wait.Expect(!failed, "the full disk has taken the log directory offline"))
 }
 
 // logSince returns what was added to the tail of a log. It returns the whole tail if the earlier end has left it.

@@ -188,7 +188,10 @@ func (p planner) faultSteps(areas []area) []step {
 	return []step{
 		{name: "cluster/chaos", commands: commands(
 			"MOLDAU_CHAOS_DURATION=2m " + p.heavyTest() + "-run=^TestCopiedExactlyOnceByOthers$ ./tests/cluster")},
-		{name: "cluster/power-loss", noPeers: true, programs: []string{"ip", "nft", "mkfs.ext4", "mkfs.xfs"}, choose: lines(p.powerLoss)},
+		{
+			name: "cluster/power-loss", noPeers: true, choose: lines(p.powerLoss),
+			programs: []string{"ip", "nft", "mkfs.ext4", "mkfs.xfs", "mkfs.btrfs"},
+		},
 		{name: "cluster/half-broken", programs: []string{"ip", "nft", "mkfs.ext4"}, choose: p.halfBroken},
 		{name: "cluster/cross-zone", programs: []string{"ip", "nft"}, choose: p.crossZone(areas)},
 		{name: "cluster/soak", choose: takingTurns(0, soak)},
@@ -203,7 +206,7 @@ func (p planner) powerLoss(s *share) (list []string) {
 	if rounds == "" {
 		rounds = strconv.Itoa(s.scale("rounds", roundsDefault, kindsOfRounds))
 	}
-	for _, fileSystem := range s.byPosition("file systems", []string{"ext4", "xfs"}) {
+	for _, fileSystem := range s.byPosition("file systems", []string{"ext4", "xfs", "btrfs"}) {
 		list = append(list, fmt.Sprintf("%s-run=^TestPowerLoss$/^%s$ ./tests/cluster -loss-rounds=%s -loss-seed=%s",
 			p.goTest(), fileSystem, rounds, cmp.Or(os.Getenv("SEED"), "1")))
 	}

@@ -12,6 +12,7 @@ import (
 type Guard struct {
 	clock     clock.Clock
 	onFailure func(error)
+	space     spaceWaiter
 
 	mu      sync.Mutex
 	calls   int

@@ -343,21 +343,19 @@ func (s *LogStore) tail(index uint64) (*segment, error) {
 }
 
 // writeDurably writes b at the end of the segment and syncs it. For a new segment it also syncs the
-// directory. A failed write is rolled back, so the next write can succeed once there is space. A
-// failed sync fails the store permanently.
+// directory. A failed write, or a sync that lacks space, is rolled back, so the next write can succeed
+// once there is space. Any other failed sync fails the store permanently.
 func (s *LogStore) writeDurably(seg *segment, b []byte, at int64) error {
 	if _, err := seg.file.WriteAt(b, at); err != nil {
-		err = fmt.Errorf("write raft log: %w", err)
-		if at == 0 {
-			err = errors.Join(err, seg.file.Close(), s.fsys.Remove(s.dir+"/"+segmentName(seg.first)))
-		} else if cutErr := seg.truncate(at); cutErr != nil {
-			return s.fail(errors.Join(err, cutErr))
-		}
-		return err
+		return s.rollBack(seg, at, fmt.Errorf("write raft log: %w", err))
 	}
 	// Guarantee (Raft): an entry that this node counts toward a majority is durable.
 	if err := seg.file.Sync(); err != nil {
-		return s.fail(fmt.Errorf("sync raft log: %w", err))
+		err = fmt.Errorf("sync raft log: %w", err)
+		if vfs.IsFull(err) { // only the new entries can have been dropped
+			return s.rollBack(seg, at, err)
+		}
+		return s.fail(err)
 	}
 	if at == 0 {
 		// Guarantee (Raft): the name of the file that holds the entry is durable too.
@@ -366,6 +364,17 @@ func (s *LogStore) writeDurably(seg *segment, b []byte, at int64) error {
 		}
 	}
 	return nil
+}
+
+// rollBack removes the bytes of a write at position at, which has failed with err. It returns that error.
+func (s *LogStore) rollBack(seg *segment, at int64, err error) error {
+	if at == 0 {
+		return errors.Join(err, seg.file.Close(), s.fsys.Remove(s.dir+"/"+segmentName(seg.first)))
+	}
+	if cutErr := s.guard.space.retry(func() error { return seg.truncate(at) }); cutErr != nil {
+		return s.fail(errors.Join(err, cutErr))
+	}
+	return err
 }
 
 // fail puts the store into the failed state with err.

@@ -72,23 +72,11 @@ func (r *Reserve) Fill() error {
 		case free < missing+r.bytes:
 			err = vfs.ErrNoSpace
 		default:
-			err = writeZeros(file, missing, size)
+			_, err = vfs.Occupy(file, size, missing)
 		}
 		r.short.Store(errors.Is(err, vfs.ErrNoSpace))
 		return err
 	})
-}
-
-// writeZeros writes n zeros at off. It repeats a small buffer, because a page fault for each page of a
-// large one would slow the node's start.
-func writeZeros(file vfs.File, n, off int64) error {
-	zeros := make([]byte, min(n, 64<<10))
-	var buffers [][]byte
-	for ; n > 0; n -= int64(len(zeros)) {
-		buffers = append(buffers, zeros[:min(n, int64(len(zeros)))])
-	}
-	_, err := file.WriteVecAt(buffers, off)
-	return err
 }
 
 // change opens the file and passes it to do, with its size and the free space of the disk.
@@ -137,7 +125,7 @@ func (r *Reserve) compactBytes() int64 {
 func (r *Reserve) retry(n int, snapshot bool, write func() error) error {
 	for released := int64(0); ; released += int64(n) + reserveSliceBytes {
 		err := write()
-		if !errors.Is(err, vfs.ErrNoSpace) || errors.Is(err, vfs.ErrNoFiles) || !r.release(int64(n)+reserveSliceBytes, snapshot) {
+		if !vfs.IsFull(err) || !r.release(int64(n)+reserveSliceBytes, snapshot) {
 			r.reclaim(released)
 			return err
 		}
@@ -168,9 +156,12 @@ func (r *Reserve) reclaim(n int64) {
 		return
 	}
 	_ = r.change(func(file vfs.File, size, free int64) (err error) { // after a failure, Fill makes up for it
-		n = min(n, free, r.target.Load()-size)
+		n = min(n, r.target.Load()-size)
+		if _, ok := file.(vfs.Occupier); !ok { // btrfs reports released space only after its next commit
+			n = min(n, free)
+		}
 		if n > 0 {
-			err = writeZeros(file, n, size)
+			_, err = vfs.Occupy(file, size, n)
 		}
 		return err
 	})

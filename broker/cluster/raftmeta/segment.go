@@ -85,6 +85,7 @@ func openSegment(fsys vfs.FS, path string, first uint64, last bool) (s *segment,
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	s = &segment{first: first, end: segmentHeaderLen}
+	synced := markedSynced(data)
 	for s.end < int64(len(data)) {
 		h, ok := parseHead(data[s.end:])
 		if !ok || h.index != s.next() {
@@ -93,6 +94,7 @@ func openSegment(fsys vfs.FS, path string, first uint64, last bool) (s *segment,
 		s.entries = append(s.entries, entryPosition{offset: s.end, kind: h.kind})
 		s.noteSealing(h.kind, data[s.end:s.end+h.size])
 		s.end += h.size
+		synced = max(synced, h.synced)
 	}
 	torn := int64(len(data))-s.end > markLen
 	// An empty segment may be the first of several. A power loss can restore its torn tail after
@@ -111,18 +113,23 @@ func openSegment(fsys vfs.FS, path string, first uint64, last bool) (s *segment,
 		}
 	}
 	if last && len(s.entries) > 0 {
-		if err := s.resync(data[:s.end]); err != nil {
+		if err := s.resync(data[:s.end], synced); err != nil {
 			return nil, errors.Join(err, s.file.Close())
 		}
 	}
 	return s, nil
 }
 
-// resync rewrites the contents of the last segment and syncs them. If the previous process did not
-// sync its newest entries, they are readable but not on disk. If its sync failed, the kernel
-// considers those pages clean, so they must be written again.
-func (s *segment) resync(data []byte) error {
-	if _, err := s.file.WriteAt(data, 0); err != nil {
+// resync rewrites the entries of the last segment after the index synced, and syncs them. If the previous
+// process did not sync its newest entries, they are readable but not on disk. If its sync failed, the kernel
+// considers those pages clean, so they must be written again. Rewriting the others could take more space
+// than a full disk has.
+func (s *segment) resync(data []byte, synced uint64) error {
+	from := int64(0)
+	if synced >= s.first {
+		_, from = s.bytes(min(synced, s.next()-1))
+	}
+	if _, err := s.file.WriteAt(data[from:], from); err != nil {
 		return fmt.Errorf("rewrite raft log: %w", err)
 	}
 	// Guarantee (Raft): every entry that this node has counts toward a majority, so it is durable.

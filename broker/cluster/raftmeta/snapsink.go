@@ -157,7 +157,9 @@ func (k *snapshotSink) publish() error {
 	}
 	// Guarantee (Raft): the snapshot's contents are durable before the log is compacted.
 	if err := k.file.Sync(); err != nil {
-		s.guard.Fail(err)
+		if !vfs.IsFull(err) { // a full disk only costs this snapshot
+			s.guard.Fail(err)
+		}
 		return fmt.Errorf("sync snapshot %s: %w", k.id, err)
 	}
 	s.guard.progressed()

@@ -264,7 +264,8 @@ func (s *StableStore) set(key, val string) error {
 		return fmt.Errorf("cannot add raft stable value %q: the limit is %d keys", key, stableKeysMax)
 	}
 	s.values[key] = val
-	if err := s.persist(); err != nil {
+	// Each attempt writes the whole slot again, so it may follow a failed sync.
+	if err := s.guard.space.pauseWhileFull(s.persist); err != nil {
 		s.failed = fmt.Errorf("%w: %w", ErrFailed, err)
 		return err
 	}

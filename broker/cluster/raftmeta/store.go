@@ -24,6 +24,8 @@ type StoreConfig struct {
 	OnFailure func(error)
 	// Reserve, if not nil, provides space on a full disk.
 	Reserve *Reserve
+	// Stop, if not nil, lets the open store wait for space until it is closed.
+	Stop <-chan struct{}
 }
 
 // Store combines a node's three Raft stores. The lock on the log directory ensures that only one
@@ -62,7 +64,11 @@ func OpenStore(cfg StoreConfig) (st *Store, err error) {
 		return nil, err
 	}
 	st = &Store{guard: newGuard(cfg.Clock, cfg.OnFailure)}
+	space := &st.guard.space
+	*space = spaceWaiter{reserve: cfg.Reserve, clock: cfg.Clock}
+	cfg.FS = spaceAwaiting{FS: cfg.FS, space: space}
 	defer func() {
+		space.stop = cfg.Stop // a starting node exits instead
 		if err != nil {
 			err = errors.Join(err, st.Close())
 		}

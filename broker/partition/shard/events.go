@@ -81,7 +81,9 @@ func (ReadFailed) Level() slog.Level { return slog.LevelError }
 
 // Attrs returns the replica, the error and a repair hint.
 func (e ReadFailed) Attrs() []slog.Attr {
-	repair := "replace the disk; an empty disk is filled from the other replicas"
+	// After a failed write-back, the journal on this disk may hold the only copy of the records.
+	repair := "restart the node, which restores recent records from its journal; " +
+		"if the error remains, replace the disk; an empty disk is filled from the other replicas"
 	if errors.Is(e.Err, seal.ErrKey) {
 		repair = "keep the disk; check the master key and the connection to the controller"
 	}

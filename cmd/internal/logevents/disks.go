@@ -9,7 +9,8 @@ func diskEvents() []Event {
 				"KAFKA_STORAGE_ERROR until the node restarts. Other directories are not affected. One failure can produce " +
 				"two lines, one with `dir` and one with `path`.",
 			Attrs: []Attr{{"dir", "the log directory"}, {"path", "the log directory"}, {Key: "error"}},
-			Action: "Repair or replace the disk and restart the node. See [Recover from " +
+			Action: "Keep the disk, because its journal may hold the only copy of records. Repair the disk or " +
+				"free some space, and restart the node. Replace the disk if it fails again. See [Recover from " +
 				"failures](../how-to/recover-from-failures.md).",
 		},
 		{
@@ -26,6 +27,14 @@ func diskEvents() []Event {
 			Attrs:   []Attr{{Key: "dir"}, {Key: "topic"}, {Key: "partition"}, {Key: "offset"}},
 			Action: "Enlarge the disk, or move replicas to another disk. Otherwise delete topics or records that you do not need, or " +
 				"shorten their retention. Appends resume automatically.",
+		},
+		{
+			Name:  "log-awaits-space",
+			Level: "ERROR",
+			Meaning: "A sync, truncation, renaming or removal needs space, and the reserve does not help. The log " +
+				"directory stays online and serves reads, but its writes may wait until there is space.",
+			Attrs:  []Attr{{Key: "dir"}, {Key: "error"}},
+			Action: "Enlarge the disk, its quota or its pool, or remove snapshots and the files of other programs.",
 		},
 		{
 			Name:  "appends-refused",
@@ -61,7 +70,9 @@ func diskEvents() []Event {
 			Meaning: "The disk failed to read some records, or their encryption key is not available.",
 			Attrs:   []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "error"}, {Key: "repair"}},
 			Action: "If the error names a key, keep the disk, and check the node's master key and its connection to the controller. " +
-				"Otherwise stop the node, replace the disk and start the node. It copies its partitions from the other replicas.",
+				"Otherwise restart the node first, which restores from the journal what the kernel failed to write. " +
+				"If the error remains, stop the node, replace the disk and start the node. " +
+				"It copies its partitions from the other replicas.",
 		},
 		{
 			Name:    "replica-offline",
@@ -119,6 +130,20 @@ func recoveryEvents() []Event {
 				{"ms", "duration"},
 			},
 			Action: "None.",
+		},
+		{
+			Name:  "log-start-checkpoint-ignored",
+			Level: "WARN",
+			Meaning: "`log-start-offset-checkpoint` has an offset that no other file confirms, so the replica " +
+				"keeps the records below it. The file has no checksum, and may be corrupt.",
+			Attrs: []Attr{
+				{Key: "dir"},
+				{Key: "topic"},
+				{Key: "partition"},
+				{"checkpoint", "the offset in the file"},
+				{"start", "the log start offset that the replica uses"},
+			},
+			Action: "If you had deleted those records, delete them again. Otherwise check the disk.",
 		},
 		{
 			Name:  "log-cut",

@@ -115,13 +115,19 @@ func (f leaveOutDirect) WriteAt(p []byte, off int64) (int, error) {
 func (f leaveOutDirect) Close() error { return errors.Join(f.synchronous.Close(), f.volatile.Close()) }
 
 // callersMax is the number of stack frames searched for the call site.
-const callersMax = 4
+const callersMax = 12
 
 // leaves reports whether the caller's caller is the call site to skip.
 func (l LeaveOut) leaves(call string) bool {
 	pcs := make([]uintptr, callersMax)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs)])
 	f, more := frames.Next()
+	if strings.Contains(f.Function, "."+call+".func") { // a wrapper retries the call for its own caller
+		for more && !strings.HasSuffix(f.Function, "."+call) {
+			f, more = frames.Next()
+		}
+		f, more = frames.Next()
+	}
 	if more && strings.HasSuffix(f.Function, "/vfs.ReplaceFile") {
 		f, _ = frames.Next()
 		call = "ReplaceFile." + call

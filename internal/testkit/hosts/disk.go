@@ -27,6 +27,8 @@ type FileSystem string
 const (
 	Ext4 FileSystem = "ext4"
 	XFS  FileSystem = "xfs"
+	// Btrfs copies on write, so even an overwrite needs free space.
+	Btrfs FileSystem = "btrfs"
 )
 
 const (
@@ -82,9 +84,12 @@ func (h *Host) AddDisk(fileSystem FileSystem) *Disk {
 	check(t, os.Mkdir(d.Dir, 0o700))
 	check(t, os.WriteFile(d.file, nil, 0o600))
 	d.serve()
-	if fileSystem == XFS {
+	switch fileSystem {
+	case XFS:
 		h.Run("mkfs.xfs", "-q", "-K", "-s", fmt.Sprint("size=", sectorBytes), d.file)
-	} else {
+	case Btrfs:
+		h.Run("mkfs.btrfs", "-q", "-K", d.file)
+	default:
 		// No blocks are reserved for root, and no background thread initializes the inode tables.
 		h.Run("mkfs.ext4", "-q", "-F", "-b", fmt.Sprint(pageBytes), "-N", "16384", "-m", "0", "-e", "remount-ro",
 			"-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=1", d.file)
@@ -224,10 +229,19 @@ func (d *Disk) RestorePower(survival Survival, random *rand.Rand) (lostBytes int
 func (d *Disk) Fill(freeBytes int) {
 	d.host.t.Helper()
 	ballast := filepath.Join(d.Dir, ballastName)
-	// The allocation fails if a program has taken the space since it was measured. The disk is then full too.
-	const script = `touch "$1" && size=$(($(stat -f -c '%a * %S' "$1") - $2)) &&
-		{ [ $size -le 0 ] || fallocate --offset $(stat -c %s "$1") --length $size "$1"; }`
-	_, err := output(d.host.Command("env", "LC_ALL=C", "sh", "-c", script, "fill", ballast, fmt.Sprint(freeBytes)))
+	// An allocation fails if a program has taken some of the space since it was measured. btrfs then allocates
+	// nothing, so smaller allocations follow.
+	const script = `touch "$1" || exit
+		most=$3
+		while [ $most -ge 4096 ]; do
+			size=$(($(stat -f -c '%a * %S' "$1") - $2))
+			[ $size -gt 0 ] || exit 0
+			[ $size -le $most ] || size=$most
+			fallocate --offset $(stat -c %s "$1") --length $size "$1" || most=$((size / 2))
+		done
+		exit 1`
+	arguments := []string{"LC_ALL=C", "sh", "-c", script, "fill", ballast, fmt.Sprint(freeBytes), fmt.Sprint(diskBytes)}
+	_, err := output(d.host.Command("env", arguments...))
 	if err != nil && !strings.Contains(err.Error(), "No space left on device") {
 		d.host.t.Fatal(err)
 	}

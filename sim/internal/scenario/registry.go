@@ -40,6 +40,7 @@ func All() []harness.Scenario {
 		storage.DirMoves(),
 		controllers.ControllerDecisions(),
 		storage.StorageEngine(),
+		storage.CopyOnWriteFull(),
 	}, Clusters()...)
 }
 

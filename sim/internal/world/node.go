@@ -54,6 +54,8 @@ type NodeConfig struct {
 	SyncLatency time.Duration
 	// CreatesWait is simfs.Config.CreatesWait.
 	CreatesWait bool
+	// CopyOnWrite is simfs.Config.CopyOnWrite.
+	CopyOnWrite bool
 }
 
 // Roles is a value of process.roles.
@@ -97,7 +99,7 @@ func (w *World) AddNode(cfg NodeConfig) *Node {
 	n.Disk = simfs.New(simfs.Config{
 		Node: host, Timebase: w.cfg.Timebase, Streams: n.streams.Sub("disk"), Marks: w.Marks, Atlas: w.Atlas,
 		Clock: n.clock.Boot(nil), CapacityBytes: cfg.CapacityBytes,
-		SyncLatency: cfg.SyncLatency, CreatesWait: cfg.CreatesWait,
+		SyncLatency: cfg.SyncLatency, CreatesWait: cfg.CreatesWait, CopyOnWrite: cfg.CopyOnWrite,
 	})
 	w.nodes = append(w.nodes, n)
 	return n

@@ -50,35 +50,57 @@ func (d *Dir) blank(b *block) error {
 	b.generation, b.position = d.generation.Add(1), 0
 	page := vfs.Aligned(journal.PageBytes)
 	journal.Blank(page, 0, b.generation)
-	return d.writePages(b, page, 0, durable.PromiseBlockContents)
+	return d.disk.Reserve.Insist(func() error { // a full disk has no space for a new block instead
+		_, err := d.writePages(b, page, 0, durable.PromiseBlockContents)
+		return err
+	})
 }
+
+// remains is what a failed write may have left of a commit.
+type remains uint8
+
+const (
+	untouched     remains = iota
+	unfinished            // recovery ignores the commit, because its header or its last page is missing
+	maybeComplete         // the commit may survive a crash
+)
 
 // writePages overwrites pages of a block with one write, and makes them durable for the guarantee that
 // promise names.
-func (d *Dir) writePages(b *block, pages []byte, at int64, promise durable.Promise) error {
+func (d *Dir) writePages(b *block, pages []byte, at int64, promise durable.Promise) (remains, error) {
 	leftOut := d.cfg.leaveOut != nil && d.cfg.leaveOut(promise)
 	if b.direct != nil && !leftOut {
 		_, err := b.direct.WriteAt(pages, at)
-		return err
+		return maybeComplete, err
 	}
-	if _, err := b.file.WriteAt(pages, at); err != nil {
-		return err
+	n, err := b.file.WriteAt(pages, at)
+	switch {
+	case err == nil:
+		return maybeComplete, d.disk.Sync(b.file, promise)
+	case n == 0:
+		return untouched, err
+	case n <= len(pages)-journal.PageBytes:
+		return unfinished, err
 	}
-	return d.disk.Sync(b.file, promise)
+	return maybeComplete, err
 }
 
 // writeBodyFirst writes a commit so that even a power loss leaves all of it or none.
-func (d *Dir) writeBodyFirst(b *block, pages []byte, promise durable.Promise) error {
+func (d *Dir) writeBodyFirst(b *block, pages []byte, promise durable.Promise) (remains, error) {
 	if _, err := b.file.WriteAt(pages[journal.HeadLen:], b.position+journal.HeadLen); err != nil {
-		return err
+		return unfinished, err
 	}
 	if err := d.disk.Sync(b.file, durable.PromiseTailsBody); err != nil {
-		return err
+		return unfinished, err
 	}
-	if _, err := b.file.WriteAt(pages[:journal.HeadLen], b.position); err != nil {
-		return err
+	n, err := b.file.WriteAt(pages[:journal.HeadLen], b.position)
+	switch {
+	case err == nil:
+		return maybeComplete, d.disk.Sync(b.file, promise)
+	case n == 0:
+		return unfinished, err
 	}
-	return d.disk.Sync(b.file, promise)
+	return maybeComplete, err
 }
 
 // commitBuffer is the aligned memory in which commits are encoded.

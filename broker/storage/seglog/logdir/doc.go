@@ -36,7 +36,8 @@
 // Invariants:
 //   - Durable and Truncated are reported only after the syncs that they depend on. A
 //     durable.Promise names each of those syncs.
-//   - A failed sync is never retried. The log directory goes offline instead.
+//   - A failed sync takes the log directory offline. Only a sync that lacked space is repeated, after
+//     its bytes have been written again.
 //   - D never exceeds the written end offset.
 //   - The synced-through mark S never exceeds D.
 package logdir

@@ -45,6 +45,18 @@ func (e NoSpace) Attrs() []slog.Attr {
 	return []slog.Attr{slog.String("dir", e.Dir), slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Int64("offset", e.Offset)}
 }
 
+// awaitsSpace reports that a change that cannot be rejected has found the file system full.
+type awaitsSpace struct {
+	Dir string
+	Err error
+}
+
+func (awaitsSpace) Kind() string      { return "log-awaits-space" }
+func (awaitsSpace) Level() slog.Level { return slog.LevelError }
+func (e awaitsSpace) Attrs() []slog.Attr {
+	return []slog.Attr{slog.String("dir", e.Dir), slog.String("error", e.Err.Error())}
+}
+
 // NoFiles reports that the process has run out of file descriptors. Until one is available, the log
 // directory rejects appends and reads that must open a file, and other work may wait.
 type NoFiles struct {

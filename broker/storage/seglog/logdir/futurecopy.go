@@ -157,7 +157,15 @@ func (c *copier) copySegment(sc *segmentCopy, size int64, closed bool, pace func
 			defer s.release()
 			source = f
 		}
-		err := c.copyFile(source, seglog.FileName(s.base, seglog.LogSuffix), sc.size, size, pace, func(n int64) { sc.size += n; c.bytes.Add(n) })
+		from := sc.size
+		wrote := func(n int64) {
+			sc.size += n
+			c.bytes.Add(n)
+		}
+		err := c.copyFile(source, seglog.FileName(s.base, seglog.LogSuffix), from, size, pace, wrote)
+		if errors.Is(err, errCopyDropped) {
+			wrote(from - sc.size)
+		}
 		if err != nil {
 			return err
 		}
@@ -203,9 +211,15 @@ func (c *copier) copyFile(source vfs.File, name string, from, to int64, pace fun
 	return nil
 }
 
-// sync makes a file of the copy durable. A failed sync takes the target offline.
+// errCopyDropped means that the full target may have dropped the unsynced bytes of a file.
+var errCopyDropped = errors.New("the copy must be written again")
+
+// sync makes a file of the copy durable. A failed sync takes the target offline, unless it lacked space.
 func (c *copier) sync(f vfs.File) error {
 	err := c.to.disk.Sync(f, durable.PromiseSegment)
+	if vfs.IsFull(err) {
+		return fmt.Errorf("%w: %w", errCopyDropped, err)
+	}
 	if err != nil {
 		c.to.fail(err)
 	}
@@ -304,5 +318,9 @@ func (c *copier) copyOther(name string, pace func(int) error) (err error) {
 		return err
 	}
 	c.others[name] = 0
-	return c.copyFile(source, name, 0, size, pace, func(n int64) { c.others[name] += n })
+	err = c.copyFile(source, name, 0, size, pace, func(n int64) { c.others[name] += n })
+	if errors.Is(err, errCopyDropped) {
+		delete(c.others, name)
+	}
+	return err
 }

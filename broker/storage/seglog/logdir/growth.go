@@ -146,6 +146,9 @@ func (d *Dir) publish(x *draft) (*block, error) {
 	if err == nil {
 		err = d.cfg.FS.Rename(x.name+durable.TmpSuffix, x.name)
 	}
+	if vfs.IsFull(err) {
+		return nil, errors.Join(err, d.discard(x))
+	}
 	if err != nil {
 		return nil, errors.Join(err, x.close())
 	}

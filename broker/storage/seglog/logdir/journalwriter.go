@@ -3,6 +3,7 @@ package logdir
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/durable"
@@ -82,9 +83,9 @@ func (j *journalWriter) mayGrow() bool {
 // point.
 const blocksBeyondMax = 8
 
-// errJournalFull means that no block has room for a commit and no new block can be created. The
-// background lane has been notified, and the caller retries later.
-var errJournalFull = fmt.Errorf("the journal is full: %w", vfs.ErrNoSpace)
+// errJournalFull means that a commit was not written, because the blocks or the disk have no room for it.
+// The background lane has been notified, and the caller retries later.
+var errJournalFull = journal.ErrFull
 
 // next switches to another block, and creates one if none is free.
 func (j *journalWriter) next() error {
@@ -165,14 +166,17 @@ func (c *content) size() int64 {
 func (j *journalWriter) commit(c content, promise durable.Promise) (late []syncMark, err error) {
 	for {
 		fits, rest, err := j.fit(c)
+		if err == nil {
+			err = j.write(&fits, promise)
+			if err != nil && !errors.Is(err, errJournalFull) {
+				return nil, err
+			}
+		}
 		if errors.Is(err, errJournalFull) && len(c.items)+len(c.cuts) == 0 {
 			return c.marks, nil
 		}
 		if err != nil {
 			return c.marks, err
-		}
-		if err := j.write(&fits, promise); err != nil {
-			return nil, err
 		}
 		if c = rest; len(c.items)+len(c.cuts)+len(c.marks) == 0 {
 			return nil, nil
@@ -246,13 +250,7 @@ func (j *journalWriter) write(c *content, promise durable.Promise) error {
 	j.encode(c)
 	pages := j.builder.Finish()
 	j.d.committer.helpWriting()
-	var err error
-	if c.bodyFirst {
-		err = j.d.writeBodyFirst(b, pages, promise)
-	} else {
-		err = j.d.writePages(b, pages, b.position, promise)
-	}
-	if err != nil {
+	if err := j.store(c, pages, promise); err != nil {
 		return fmt.Errorf("journal commit %d: %w", sequence, err)
 	}
 	b.position += int64(len(pages))
@@ -261,6 +259,47 @@ func (j *journalWriter) write(c *content, promise durable.Promise) error {
 	j.d.counters.commits.Add(1)
 	j.d.counters.journalBytes.Add(uint64(len(pages)))
 	return nil
+}
+
+// store writes the pages of a commit to the current block. If overwriting them needs space that the disk
+// does not have, it returns errJournalFull, unless recovery could find the commit.
+func (j *journalWriter) store(c *content, pages []byte, promise durable.Promise) error {
+	d, b := j.d, j.current
+	worst := untouched
+	write := func() (err error) {
+		var left remains
+		if c.bodyFirst {
+			left, err = d.writeBodyFirst(b, pages, promise)
+		} else {
+			left, err = d.writePages(b, pages, b.position, promise)
+		}
+		worst = max(worst, left)
+		return err
+	}
+	var err error
+	if c.freesSpace() {
+		err = d.disk.Reserve.Insist(write)
+	} else {
+		err = write()
+	}
+	if !vfs.IsFull(err) {
+		return err
+	}
+	d.space.noteFailure(d.cfg.Clock.Mono())
+	switch worst {
+	case maybeComplete: // no other commit may get its sequence number
+		return d.retryWhileFull(write)
+	case unfinished: // its pages would look like corruption after a shorter commit
+		b.last = j.sequence
+		j.end()
+	}
+	return j.full()
+}
+
+// freesSpace reports whether the content has truncations or log start offsets, and no records.
+func (c *content) freesSpace() bool {
+	hasRecords := slices.ContainsFunc(c.items, func(it *item) bool { return len(it.entries) > 0 })
+	return !hasRecords && len(c.items)+len(c.cuts) > 0
 }
 
 // encode adds the list and the body of a commit to the builder.

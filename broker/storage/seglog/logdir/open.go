@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/handles"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/journal"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/recovery"
+	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/base/inbox"
 )
 
@@ -32,8 +33,13 @@ func Open(cfg Config) (*Dir, error) {
 	}
 	d.boxList.Store(&[]*outbox{})
 	d.handles = handles.New(cfg.HandlesMax)
-	d.files, d.cfg.FS = &files{FS: cfg.FS, d: d}, &files{FS: cfg.FS, d: d, waits: true}
-	d.disk = durable.New(d.cfg.FS, cfg.Path)
+	d.files = &files{FS: cfg.FS, d: d}
+	withDescriptors := &files{FS: cfg.FS, d: d, waits: true}
+	d.cfg.FS = spaceAwaiting{FS: withDescriptors, d: d}
+	d.disk = durable.New(withDescriptors, cfg.Path)
+	d.disk.FS = d.cfg.FS
+	d.disk.AwaitSpace = d.retryWhileFull
+	d.disk.Stored, _ = cfg.FS.(vfs.StoredReader)
 	d.disk.LeaveOut, d.disk.Insist = cfg.leaveOut, func(call func() error) error { return d.retryOnNoFiles(true, call) }
 	d.reserveForMarks(0)
 	lock, err := cfg.FS.Lock(cfg.Path + "/" + lockFile)
@@ -160,7 +166,7 @@ func (w recoveryWorker) CommitTails(tails []recovery.TailCommit) (sequence uint6
 		}
 	}
 	if len(late) > 0 {
-		err = cmp.Or(err, errJournalFull) // cannot happen: recovery has added a block for each call
+		err = cmp.Or(err, errJournalFull)
 	}
 	return j.sequence, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/segfile"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // ErrNotPatched means that a hole cannot be filled in place. Its segment must be rewritten.
@@ -109,7 +110,11 @@ func (v *CleanView) Patch(i int, hole Hole, batches []byte) (err error) {
 		return err
 	}
 	// This sync guarantees that the batches are durable before the record of the hole is removed.
-	if err := f.Sync(); err != nil {
+	err = f.Sync()
+	if vfs.IsFull(err) { // the hole stays, and the segment's own descriptor reports the failure too
+		return fmt.Errorf("%w: %w", ErrNotPatched, err)
+	}
+	if err != nil {
 		d.fail(err)
 		return err
 	}

@@ -59,6 +59,7 @@ type segment struct {
 	index  segfile.Index
 	handle handles.Handle // of .log
 	syncs  fileSyncs      // of .log
+	synced syncedBytes    // of .log
 }
 
 // States of a segment's transaction index. A reader that finds no file may set abortsNone, unless

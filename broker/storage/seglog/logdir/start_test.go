@@ -3,42 +3,56 @@ package logdir
 import (
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 )
 
 // TestLogStartOfTheCheckpoint checks that Kafka's checkpoint may raise the log start offset after a
-// clean shutdown, but that an offset beyond the log deletes nothing.
+// clean shutdown, but only if the leader epoch file agrees. Any other offset may be corrupt, and deletes nothing.
 func TestLogStartOfTheCheckpoint(t *testing.T) {
-	for start, want := range map[int64]int64{5: 5, 30: 30, 31: 0, 99_999: 0} {
-		w := newWorld(t, memfs.New(), nil)
-		w.open()
-		w.create(1, syncOptions())
-		l := w.logs[0]
-		for range 30 {
-			l.append(1, 100)
-		}
-		l.awaitDurable()
-		if err := w.d.Close(true, 7); err != nil {
-			t.Fatal(err)
-		}
-		b := seglog.EncodeOffsets([]seglog.OffsetEntry{{Topic: l.topic, Offset: start}})
-		if err := vfs.ReplaceFile(w.fs, testRoot, seglog.LogStartFile, b); err != nil {
-			t.Fatal(err)
-		}
-		n, states := reopen(t, w)
-		st := states[l.id]
-		if st.LogStart != want || st.End != 30 {
-			t.Errorf("checkpoint %d: the log is %d to %d, want %d to 30", start, st.LogStart, st.End, want)
-		}
-		if err := n.logs[0].verify(n.logs[0].p, want, 30, l.history); err != nil {
-			t.Errorf("checkpoint %d: %v", start, err)
+	cases := []struct{ checkpoint, epochStart, want int64 }{
+		{5, 5, 5}, {30, 30, 30}, {5, 0, 0}, {25, 0, 0}, {30, 0, 0}, {31, 0, 0}, {99_999, 0, 0},
+	}
+	for _, hasMarks := range []bool{true, false} {
+		for _, c := range cases {
+			w := newWorld(t, memfs.New(), nil)
+			l := w.openWith(30, 1, 100)
+			offsets := seglog.EncodeOffsets([]seglog.OffsetEntry{{Topic: l.topic, Offset: c.checkpoint}})
+			epochs := seglog.EncodeEpochs([]seglog.EpochStart{{Offset: c.epochStart}})
+			err := errors.Join(
+				w.d.Close(true, 7),
+				vfs.ReplaceFile(w.fs, testRoot, seglog.LogStartFile, offsets),
+				vfs.ReplaceFile(w.fs, l.p.path(), seglog.LeaderEpochFile, epochs),
+			)
+			if !hasMarks {
+				err = errors.Join(err, w.fs.Remove(testRoot+"/"+journal.MarksFile))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			n, states := reopen(t, w)
+			if st := states[l.id]; st.LogStart != c.want || st.End != 30 {
+				t.Errorf("marks %t, %+v: the log is %d to %d", hasMarks, c, st.LogStart, st.End)
+			}
+			if err := n.logs[0].verify(n.logs[0].p, c.want, 30, l.history); err != nil {
+				t.Errorf("marks %t, %+v: %v", hasMarks, c, err)
+			}
+			w.events.mu.Lock()
+			warned := slices.ContainsFunc(w.events.list, func(e event.Event) bool {
+				return e.Kind() == "log-start-checkpoint-ignored"
+			})
+			w.events.mu.Unlock()
+			if warned != (c.want != c.checkpoint) {
+				t.Errorf("marks %t, %+v: warned %t", hasMarks, c, warned)
+			}
 		}
 	}
 }

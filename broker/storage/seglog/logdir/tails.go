@@ -218,15 +218,23 @@ func (f *segmentFile) Truncate(size int64) error {
 	if err := f.s.dropTail(); err != nil {
 		return err
 	}
-	return f.File.Truncate(size)
+	return f.s.truncateFile(f.File, size)
 }
 
 // Sync implements vfs.File.
 func (f *segmentFile) Sync() error {
+	start := f.s.beginSync()
 	if t := f.s.tail.Load(); t != nil {
 		if err := t.DrainForSync(); err != nil {
 			return err
 		}
 	}
-	return f.File.Sync() // the caller states the guarantee
+	err := f.File.Sync() // the caller states the guarantee
+	if vfs.IsFull(err) {
+		err = f.s.resync(start, err)
+	}
+	if err == nil {
+		f.s.endSync(start)
+	}
+	return err
 }

@@ -285,7 +285,7 @@ func (d *Dir) cutFiles(o *cutOp) error {
 // are reused, because a search would trust the timestamps of removed batches and skip records. A search
 // detects a stale entry of the offset index.
 func (d *Dir) cutIndexes(s *segment, info *seglog.Segment) error {
-	if err := s.index.Cut(d.cfg.FS, s, info); err != nil {
+	if err := d.retryWhileFull(func() error { return s.index.Cut(d.cfg.FS, s, info) }); err != nil {
 		return err
 	}
 	return durable.IgnoreMissing(d.disk.SyncNamed(s.Name(seglog.TimeIndexSuffix), durable.PromiseCutLength))
@@ -387,7 +387,7 @@ func (d *Dir) cutAborts(s *segment, offset int64) error {
 	}
 	if n := seglog.CheckTxnIndex(b, offset) * seglog.TxnEntryLen; n < len(b) {
 		s.p.lane.aborts = addSegment(s.p.lane.aborts, s)
-		return durable.TruncateTo(d.cfg.FS, s.Name(seglog.TxnIndexSuffix), int64(n))
+		return d.disk.TruncateTo(s.Name(seglog.TxnIndexSuffix), int64(n))
 	}
 	return nil
 }

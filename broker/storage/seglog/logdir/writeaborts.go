@@ -3,6 +3,7 @@ package logdir
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/moldau/moldau/broker/storage/seglog"
@@ -61,8 +62,9 @@ func (d *Dir) appendTxnIndex(s *segment, txns []seglog.AbortedTxn) error {
 		_, err = f.WriteAt(buf, size)
 	}
 	if errors.Is(err, vfs.ErrNoSpace) {
-		if cut := f.Truncate(size); cut != nil {
-			err = cut
+		if cut := d.retryWhileFull(func() error { return f.Truncate(size) }); cut != nil {
+			// The result must not match vfs.ErrNoSpace, because a retry would append after the partial entry.
+			err = fmt.Errorf("remove a partial entry: %s", cut.Error())
 		}
 	}
 	return cmp.Or(err, f.Close())

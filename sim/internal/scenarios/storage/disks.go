@@ -28,6 +28,19 @@ func DiskFull() harness.Scenario {
 	}
 }
 
+// CopyOnWriteFull is DiskFull on a file system that needs space to overwrite.
+func CopyOnWriteFull() harness.Scenario {
+	return harness.Scenario{
+		Name:  "copy-on-write-full",
+		About: "the disk is temporarily full and even overwrites fail: the log directory stays online",
+		Plan: func(d *harness.Draw) harness.Plan {
+			plan := DiskFull().Plan(d)
+			plan.Nodes[0].CopyOnWrite = true
+			return plan
+		},
+	}
+}
+
 // FullLeader fills the disk of a leader whose followers have space.
 func FullLeader() harness.Scenario {
 	return harness.Scenario{

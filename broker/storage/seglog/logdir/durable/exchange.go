@@ -14,7 +14,7 @@ func (d *Files) FinishExchange(dir string, base int64, gone []int64) error {
 	}
 	for _, suffix := range []string{seglog.IndexSuffix, seglog.TimeIndexSuffix, seglog.TxnIndexSuffix} {
 		name := dir + "/" + seglog.FileName(base, suffix)
-		if err := IgnoreMissing(d.FS.Rename(name+seglog.CleanedSuffix, name)); err != nil {
+		if err := IgnoreMissing(d.Rename(name+seglog.CleanedSuffix, name)); err != nil {
 			return err
 		}
 	}
@@ -22,7 +22,7 @@ func (d *Files) FinishExchange(dir string, base int64, gone []int64) error {
 		return err
 	}
 	log := dir + "/" + seglog.FileName(base, seglog.LogSuffix)
-	return d.FS.Rename(log+seglog.SwapSuffix, log)
+	return d.Rename(log+seglog.SwapSuffix, log)
 }
 
 // StartExchanges renames the .log.cleaned files of these segments to .log.swap, and then removes
@@ -30,7 +30,7 @@ func (d *Files) FinishExchange(dir string, base int64, gone []int64) error {
 func (d *Files) StartExchanges(dir string, bases []int64) error {
 	for _, base := range bases {
 		log := dir + "/" + seglog.FileName(base, seglog.LogSuffix)
-		if err := d.FS.Rename(log+seglog.CleanedSuffix, log+seglog.SwapSuffix); err != nil {
+		if err := d.Rename(log+seglog.CleanedSuffix, log+seglog.SwapSuffix); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/seglog"
@@ -16,13 +17,22 @@ type Files struct {
 	Reserve Reserve
 	// Insist makes a call that needs a descriptor, and retries it while the process has none.
 	Insist func(call func() error) error
+	// AwaitSpace makes a change that may be repeated and must not be left out, and retries it while the
+	// disk is full.
+	AwaitSpace func(change func() error) error
+	// Stored is nil if the file system cannot read past its cache.
+	Stored vfs.StoredReader
+	// Tight is set if the disk has no space to waste: see Overwrite.
+	Tight atomic.Bool
 	// LeaveOut lets tests skip the syncs of one Promise.
 	LeaveOut func(Promise) bool
 }
 
 // New returns the Files for the log directory at path. The caller sets the remaining fields.
 func New(fsys vfs.FS, path string) *Files {
-	return &Files{FS: fsys, Reserve: Reserve{FS: fsys, name: path + "/" + ReserveFile, have: -1}}
+	d := &Files{FS: fsys, Reserve: Reserve{FS: fsys, name: path + "/" + ReserveFile, have: -1}}
+	d.AwaitSpace = d.Reserve.Insist
+	return d
 }
 
 // SmallFileMax is the maximum size in bytes of a small file that is read.
@@ -31,8 +41,8 @@ const SmallFileMax = 64 << 20
 // TmpSuffix marks a file that is being written; recovery removes such files.
 const TmpSuffix = ".tmp"
 
-// Sync makes f durable for the guarantee that promise names. A failed sync is never retried (K2).
-// The caller must take the log directory offline.
+// Sync makes f durable for the guarantee that promise names. A failed sync is never simply
+// retried (K2). The caller must write the bytes again, discard the file, or take the log directory offline.
 func (d *Files) Sync(f vfs.File, promise Promise) error {
 	if d.LeaveOut != nil && d.LeaveOut(promise) {
 		return nil
@@ -53,6 +63,16 @@ func (d *Files) SyncDir(dir string, promise Promise) error {
 		return fmt.Errorf("sync directory %s (%s): %w", dir, promise, err)
 	}
 	return nil
+}
+
+// Rename renames a file, and waits if that needs space.
+func (d *Files) Rename(oldName, newName string) error {
+	return d.AwaitSpace(func() error { return d.FS.Rename(oldName, newName) })
+}
+
+// TruncateTo is like the function TruncateTo, but waits if that needs space.
+func (d *Files) TruncateTo(name string, size int64) error {
+	return d.AwaitSpace(func() error { return TruncateTo(d.FS, name, size) })
 }
 
 // ReplaceFile atomically and durably replaces the contents of dir/name with data. It syncs the

@@ -67,7 +67,7 @@ func (d *Files) Rewrite(name string, from, size int64) (err error) {
 		if err := ReadTwice(f, buf[:n], again[:n], at); err != nil {
 			return err
 		}
-		if _, err := f.WriteAt(buf[:n], at); err != nil {
+		if err := d.Overwrite(f, [][]byte{buf[:n]}, at); err != nil {
 			return err
 		}
 		at += n

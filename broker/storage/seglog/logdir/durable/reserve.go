@@ -76,11 +76,10 @@ func (r *Reserve) Fill() (err error) {
 
 // grow extends the file f to size, as far as space allows. The caller holds mu, and has set have.
 func (r *Reserve) grow(f vfs.File, size int64) error {
-	zeros := make([]byte, min(fillBytes, max(size-r.have, 0)))
 	for r.have < size {
-		n, err := f.WriteAt(zeros[:min(fillBytes, size-r.have)], r.have)
-		r.have += int64(n)
-		r.lent.Store(max(r.lent.Load()-int64(n), 0))
+		n, err := vfs.Occupy(f, r.have, min(fillBytes, size-r.have))
+		r.have += n
+		r.lent.Store(max(r.lent.Load()-n, 0))
 		if err != nil {
 			return IgnoreGoneOrFull(err)
 		}
@@ -101,13 +100,13 @@ func (r *Reserve) Insist(write func() error) error { return r.insist(0, write) }
 // insist is like Insist for a write of n bytes. n is 0 for a change of a directory.
 func (r *Reserve) insist(n int64, write func() error) error {
 	err := write()
-	if !isFull(err) {
+	if !vfs.IsFull(err) {
 		return err
 	}
 	defer r.reclaim()
 	r.mu.Lock() // prevents a concurrent Fill
 	defer r.mu.Unlock()
-	for isFull(err) {
+	for vfs.IsFull(err) {
 		failed := r.release(n + sliceBytes)
 		switch {
 		case failed == nil:
@@ -126,10 +125,6 @@ func (r *Reserve) insist(n int64, write func() error) error {
 		}
 	}
 	return err
-}
-
-func isFull(err error) bool {
-	return errors.Is(err, vfs.ErrNoSpace) && !errors.Is(err, vfs.ErrNoFiles)
 }
 
 var errEmpty = errors.New("the reserve is empty")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // Journal blocks are fixed-size files that are reused. Each use has its own generation, and the
@@ -107,6 +108,9 @@ var errNoHead = errors.New("not a journal page header")
 
 // ErrVersion means that a newer version wrote the journal.
 var ErrVersion = errors.New("unsupported journal version")
+
+// ErrFull means that the writer had no room for a commit, and that recovery will not find that commit.
+var ErrFull = fmt.Errorf("the journal is full: %w", vfs.ErrNoSpace)
 
 // ParseHead decodes the header at position. The header's Position field must match.
 func ParseHead(b []byte, position int64) (Head, error) {

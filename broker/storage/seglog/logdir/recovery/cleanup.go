@@ -79,6 +79,7 @@ func (r *run) removeBlank() error {
 	if r.cfg.Worker.Spacious() {
 		return nil
 	}
+	r.Disk.Tight.Store(true)
 	if err := witness.RemoveBlocks(r.Disk, r.Journal.Blank...); err != nil {
 		return err
 	}

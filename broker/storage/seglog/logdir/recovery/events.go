@@ -53,3 +53,21 @@ func (JournalDamaged) Level() slog.Level { return slog.LevelWarn }
 func (e JournalDamaged) Attrs() []slog.Attr {
 	return []slog.Attr{slog.String("dir", e.Dir), slog.Uint64("sequence", e.Sequence), slog.Int("named", e.Named)}
 }
+
+// startIgnored reports a log start offset in Kafka's checkpoint that no other file confirms.
+type startIgnored struct {
+	Dir        string
+	Topic      string
+	Partition  int32
+	Checkpoint int64
+	Start      int64 // the offset that the log keeps
+}
+
+func (startIgnored) Kind() string      { return "log-start-checkpoint-ignored" }
+func (startIgnored) Level() slog.Level { return slog.LevelWarn }
+func (e startIgnored) Attrs() []slog.Attr {
+	return []slog.Attr{
+		slog.String("dir", e.Dir), slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)),
+		slog.Int64("checkpoint", e.Checkpoint), slog.Int64("start", e.Start),
+	}
+}

@@ -200,24 +200,17 @@ func (p *partition) incomplete(st *seglog.State) bool {
 		!slices.Equal(p.hadEpoch, st.Epochs) || len(st.Producers) > 0 && p.names[seglog.FileName(st.End, seglog.SnapshotSuffix)] == 0
 }
 
-// reaches reports whether the log is known to reach offset, either from its marks or from a segment
-// that starts at or above it. Kafka's checkpoint has no checksum, and a log start offset beyond the
-// log end offset would delete the whole log.
-func (p *partition) reaches(offset int64) bool {
-	return offset <= p.synced || len(p.files) > 0 && offset <= p.files[len(p.files)-1].Base
-}
-
 // fold applies the partition's marks and journal items in order.
 func (p *partition) fold() {
 	asOf := uint64(0)
-	n := p.PartitionName
 	if e := p.Marks[p.id]; e != nil {
 		p.resume, p.synced, p.start, asOf = e.Resume, e.Synced, e.Start, e.AsOf
-		if p.Clean && p.reaches(p.Starts[n]) {
-			p.start = max(p.start, p.Starts[n])
+		if p.Clean {
+			p.takeCheckpointStart()
 		}
 	} else if p.NoMarks {
-		p.synced, p.start = p.Points[n], p.Starts[n]
+		p.synced = p.Points[p.PartitionName]
+		p.takeCheckpointStart()
 	}
 	emptiedIn := uint64(0) // the last commit that truncated the log to zero
 	for _, it := range p.Journal.Items[p.id] {
@@ -381,7 +374,7 @@ func (p *partition) replaySegment(base int64, entries []journal.Item) (err error
 			end += int64(len(entries[n].Data))
 			n++
 		}
-		if _, err := f.WriteVecAt(list, entries[0].Position); err != nil {
+		if err := p.Disk.Overwrite(f, list, entries[0].Position); err != nil {
 			return err
 		}
 		p.files[i].Size = max(p.files[i].Size, end)
@@ -389,7 +382,7 @@ func (p *partition) replaySegment(base int64, entries []journal.Item) (err error
 	}
 	p.markDirty(file)
 	if p.files[i].Size > size { // the segment may have had a tail in memory, and space reserved for it
-		return f.Truncate(p.files[i].Size)
+		return durable.IgnoreGoneOrFull(f.Truncate(p.files[i].Size))
 	}
 	return nil
 }

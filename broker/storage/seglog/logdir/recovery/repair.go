@@ -98,7 +98,7 @@ func (p *partition) releaseReserved(s *scanned) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(f.Truncate(p.files[i].Size), f.Close())
+	return cmp.Or(durable.IgnoreGoneOrFull(f.Truncate(p.files[i].Size)), f.Close())
 }
 
 // cut removes the bytes that failed validation. If the log is damaged it saves them in
@@ -115,7 +115,7 @@ func (p *partition) cut(s *scanned, standing seglog.Standing) error {
 			bytes += f.Size
 			if keep && f.Size > 0 {
 				saved = p.freeDamagedName(f.Base, 0)
-				if err := p.Disk.FS.Rename(p.Path+"/"+file, p.Path+"/"+saved); err != nil {
+				if err := p.Disk.Rename(p.Path+"/"+file, p.Path+"/"+saved); err != nil {
 					return err
 				}
 			}
@@ -131,7 +131,7 @@ func (p *partition) cut(s *scanned, standing seglog.Standing) error {
 				}
 				p.entriesChanged = true
 			}
-			if err := durable.TruncateTo(p.Disk.FS, p.Path+"/"+file, c.Position); err != nil {
+			if err := p.Disk.TruncateTo(p.Path+"/"+file, c.Position); err != nil {
 				return err
 			}
 			p.markDirty(file)
@@ -317,7 +317,7 @@ func (p *partition) shorten(base int64, suffix string, size int64) error {
 	if p.names[file] <= size {
 		return nil
 	}
-	return durable.TruncateTo(p.Disk.FS, p.Path+"/"+file, size)
+	return p.Disk.TruncateTo(p.Path+"/"+file, size)
 }
 
 // shortenTimes is like shorten for the time index. The new length is durable, because the removed

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/broker/storage/seglog"
@@ -52,6 +53,7 @@ func split(left []Leftover, blockBytes int64, blocks int) (now []Leftover, group
 }
 
 // commitTails writes the tails of a group into the journal, with a new mark for each log that has grown.
+// If the disk has no space for that, it syncs the logs.
 func (r *run) commitTails(left []Leftover) error {
 	tails := make([]TailCommit, len(left))
 	err := durable.Parallel(len(left), r.cfg.Lanes, func(i int) (err error) {
@@ -64,6 +66,9 @@ func (r *run) commitTails(left []Leftover) error {
 		return err
 	}
 	r.sequence, err = r.cfg.Worker.CommitTails(tails)
+	if errors.Is(err, journal.ErrFull) {
+		return r.syncLeft(left)
+	}
 	return err
 }
 
@@ -82,7 +87,7 @@ func (r *run) readTail(l *Leftover) (_ *journal.Entry, err error) {
 	if err := durable.ReadTwice(f, data, make([]byte, len(data)), t.Position); err != nil {
 		return nil, err
 	}
-	if _, err := f.WriteAt(data, t.Position); err != nil { // see rewriteTail
+	if err := r.Disk.Overwrite(f, [][]byte{data}, t.Position); err != nil { // see rewriteTail
 		return nil, err
 	}
 	return &journal.Entry{Segment: t.Segment, Position: t.Position, First: t.First, Last: l.End - 1, Data: buffer.Own(data)}, nil
