@@ -15,6 +15,7 @@ import (
 	"github.com/grafana/pyroscope-go/upstream/remote"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/security/redact"
 )
@@ -72,7 +73,9 @@ func startPusher(c Pyroscope, clk clock.Clock, logger *slog.Logger) (*pusher, er
 	}
 	var err error
 	p.remote, err = remote.NewRemote(remote.Config{
-		Address: c.URL, TenantID: c.Tenant, BasicAuthUser: c.User, BasicAuthPassword: c.Password, Threads: 1, Timeout: pushTimeout, Logger: &pushLog{logger: logger, clock: clk},
+		Address: c.URL, TenantID: c.Tenant, BasicAuthUser: c.User, BasicAuthPassword: c.Password,
+		Threads: 1, Logger: &pushLog{logger: logger, clock: clk},
+		HTTPClient: httpclient.New(httpclient.Options{Timeout: pushTimeout}), // the library's client ignores the proxy
 	})
 	if err != nil {
 		return nil, fmt.Errorf("push profiles to %s: %s", redact.URL(c.URL), redact.Text(err.Error()))
