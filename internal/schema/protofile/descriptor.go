@@ -35,7 +35,7 @@ func FromDescriptor(d *descriptorpb.FileDescriptorProto) *File {
 			f.Imports = append(f.Imports, name)
 		}
 	}
-	c := converter{proto3: d.GetSyntax() == "proto3"}
+	c := converter{syntax: f.Syntax}
 	for _, m := range d.GetMessageType() {
 		f.Messages = append(f.Messages, c.message(m))
 	}
@@ -49,7 +49,8 @@ func FromDescriptor(d *descriptorpb.FileDescriptorProto) *File {
 	return f
 }
 
-type converter struct{ proto3 bool }
+// converter converts the declarations of one file. Its syntax is empty for an edition.
+type converter struct{ syntax string }
 
 func (c *converter) message(d *descriptorpb.DescriptorProto) *Message {
 	m := &Message{Name: d.GetName(), Options: options(d.GetOptions())}
@@ -104,13 +105,13 @@ func (c *converter) field(d *descriptorpb.FieldDescriptorProto) *Field {
 		f.Label = "optional"
 	case d.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REPEATED:
 		f.Label = "repeated"
-	case c.proto3:
+	case c.syntax != "proto2": // an edition expresses presence with features, and allows no other label
 	case d.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REQUIRED:
 		f.Label = "required"
 	default:
 		f.Label = "optional"
 	}
-	if !c.proto3 {
+	if c.syntax != "proto3" {
 		f.Default = d.DefaultValue
 	}
 	return f

@@ -7,6 +7,8 @@ import (
 
 // printer prints a file in the registry's layout. scope is set only for the normalized form.
 type printer struct {
+	edition bool // reserved names are identifiers, not strings
+
 	b                strings.Builder
 	indent           int
 	scope            *scope
@@ -83,6 +85,7 @@ func (p *printer) group() {
 }
 
 func (p *printer) file(f *File) {
+	p.edition = f.Edition != ""
 	switch {
 	case f.Edition != "":
 		p.line(`edition = "`, f.Edition, `";`)
@@ -302,6 +305,8 @@ func (p *printer) ranges(ranges []Range) string {
 	for i, r := range ranges {
 		start, end := strconv.Itoa(int(r.Start)), strconv.Itoa(int(r.End))
 		switch {
+		case r.Name != "" && p.edition:
+			parts[i] = r.Name
 		case r.Name != "":
 			parts[i] = `"` + r.Name + `"`
 		case r.Single || p.scope != nil && r.Start == r.End:
