@@ -37,8 +37,8 @@ const connectBackoff = time.Second
 func Service(connectors worker.Connectors) service.Definition {
 	return service.Definition{
 		Name: "connect", About: "a Kafka Connect worker with connectors written in Go", Port: 8083, Settings: settings(), Rights: requiredACLs,
-		GroupSetting: "group.id",
-		Run:          func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors) },
+		GroupSetting: "group.id", StopWaitSetting: "task.shutdown.graceful.timeout.ms",
+		Run: func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors) },
 	}
 }
 

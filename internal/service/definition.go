@@ -50,6 +50,9 @@ type Definition struct {
 	// IdleConnectionsSetting names the setting that limits the number of HTTP connections without a
 	// request in the service's handler. It is empty if the service has no such limit.
 	IdleConnectionsSetting string
+	// StopWaitSetting names the setting for how long the service waits for its work at a shutdown. It is
+	// empty if the service has no such setting.
+	StopWaitSetting string
 	// BodyBytesMax is the maximum size of a request body. Zero means 16 MiB.
 	BodyBytesMax int64
 	// Streaming adapts the server to an API that streams requests and responses. Listeners without

@@ -57,6 +57,9 @@ func commonSettings() []Setting {
 		{Name: "moldau.log.format", Default: "text", OneOf: []string{"text", "json"}, Doc: "Format of the log on stderr."},
 		{Name: "moldau.log.level", Default: "info", OneOf: []string{"debug", "info", "warn", "error"}, Doc: "Minimum log level."},
 		{Name: "moldau.http.stop.ms", Kind: Millis, Default: "5000", Doc: "How long to wait for running requests at shutdown."},
+		{Name: "moldau.stop.timeout.ms", Kind: Millis, Default: "20000",
+			Doc: "How long a shutdown may take, in addition to the waits that other properties configure. " +
+				"After that, the process exits with status 1."},
 		{Name: "listener.protocol.map", Kind: List, Doc: "Protocols of named listeners, as name:http or name:https."},
 		{Name: "authentication.realm", Doc: "Section of the JAAS file that names the password file for BASIC."},
 		{Name: "authentication.roles", Kind: List, Default: "*", Doc: "Roles in the password file that may use the service. * admits all users."},
@@ -91,6 +94,8 @@ type Settings struct {
 	remotes []string
 	table   map[string]Setting
 	given   map[string]string
+
+	stopWait string // Definition.StopWaitSetting
 }
 
 // Load validates properties against a service's settings. If a property is repeated, the last value
@@ -98,6 +103,7 @@ type Settings struct {
 // invalid values produce one error that lists all of them.
 func Load(def *Definition, given []properties.Property) (s *Settings, warnings []string, err error) {
 	s = &Settings{prefix: def.Prefix, remotes: def.Remotes, table: map[string]Setting{}, given: map[string]string{}}
+	s.stopWait = def.StopWaitSetting
 	for _, row := range Table(def) {
 		s.table[row.Name] = row
 	}
@@ -247,6 +253,15 @@ func (s *Settings) Bool(name string) bool {
 func (s *Settings) Millis(name string) time.Duration {
 	n, _ := strconv.ParseInt(s.text(name, Millis), 10, 64) // validated by Load
 	return time.Duration(n) * time.Millisecond
+}
+
+// StopTimeout returns how long a shutdown may take in all.
+func (s *Settings) StopTimeout() time.Duration {
+	timeout := s.Millis("moldau.stop.timeout.ms") + s.Millis("moldau.http.stop.ms")
+	if s.stopWait != "" {
+		timeout += s.Millis(s.stopWait)
+	}
+	return timeout
 }
 
 // List returns the non-empty elements of a List setting.

@@ -79,7 +79,10 @@ resembles a security property.
 
 // NewProcess returns a service process that uses the streams of a and prints the ready line.
 func NewProcess(a *clikit.App, def *service.Definition) *services.Process {
-	return &services.Process{Stdin: a.In, Stderr: a.Err, Getenv: a.Getenv, Ready: func(url string) { a.Printlnf("ready %s=%s", def.Name, url) }, Stdout: a.Out, OpenAudit: auditlog.Start}
+	return &services.Process{
+		Stdin: a.In, Stdout: a.Out, Stderr: a.Err, Getenv: a.Getenv, OpenAudit: auditlog.Start, Exit: os.Exit,
+		Ready: func(url string) { a.Printlnf("ready %s=%s", def.Name, url) },
+	}
 }
 
 // propertiesHelp lists the properties of a service with their defaults.

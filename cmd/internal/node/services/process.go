@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -37,6 +38,8 @@ type Process struct {
 	Stdout io.Writer
 	// OpenAudit opens the service's own audit log.
 	OpenAudit func(path string, logger *slog.Logger) (record func(audit.Entry), stop func(), err error)
+	// Exit ends the process if a shutdown takes too long.
+	Exit func(status int)
 	// Unlisted disables the health reports to the brokers.
 	Unlisted bool
 
@@ -93,6 +96,11 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 		}()
 	}
 	context.AfterFunc(ctx, func() { logger.Info("stopping"); stop() }) // after stop, a second signal kills the process
+	defer watchShutdown(ctx, sysclock.New(), p.shutdownTimeout(settings), func(timeout time.Duration) {
+		logger.Error("the service did not stop in time, and exits without completing its shutdown", "timeout", timeout)
+		logs.Close()
+		p.Exit(1)
+	})()
 	host, err := os.Hostname()
 	if err != nil {
 		host = "localhost"
