@@ -77,12 +77,13 @@ func TestConsumers(t *testing.T) {
 		}
 		c.expect("GET "+instance+"/records?timeout=30000", "", 200, `"value":2`)
 	})
-	c.run("a rebalance continues after the returned records", func(_ *testing.T, c client) {
+	c.run("a rebalance continues after the confirmed records", func(_ *testing.T, c client) {
 		const both = `{"records":[{"partition":0,"value":%d},{"partition":1,"value":%[1]d}]}`
 		c.createTopic("shared", 2)
 		c.expect("POST /topics/shared", fmt.Sprintf(both, 1), 200)
 		first := c.subscribe("shared", "shared", true)
 		c.expect("GET "+first+"/records", "", 200, `"value":1`, `"value":1`)
+		c.expect("GET "+first+"/records?timeout=0", "", 200, "[]")
 		c.expect("POST /topics/shared", fmt.Sprintf(both, 2), 200)
 		for _, instance := range []string{c.subscribe("shared", "shared", true), first} {
 			if got := c.expect("GET "+instance+"/records?timeout=30000", "", 200, `"value":2`); strings.Count(got, `"value"`) != 1 {

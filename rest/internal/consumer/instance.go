@@ -67,6 +67,10 @@ type position struct {
 	place
 	dirty   bool     // changed since the last commit
 	topicID [16]byte // zero until the first poll
+	// unconfirmed is the start of the records that the client may still be processing, or nil. The client
+	// confirms them when it polls, commits or releases its partitions. An automatic commit stops here,
+	// because the group would otherwise skip the records of a client that has crashed.
+	unconfirmed *place
 }
 
 // place is an offset in one history of a partition. With its leader epoch, a leader reports whether its
@@ -123,6 +127,7 @@ func (in *Instance) Assign(ctx context.Context, keys []metadata.Key) error {
 	case len(keys) > partitionsMax:
 		return wire.Errorf(http.StatusUnprocessableEntity, "An instance can have at most %d partitions.", partitionsMax)
 	}
+	in.confirm()
 	if err := in.autoCommit(ctx); err != nil {
 		return err
 	}

@@ -117,8 +117,14 @@ func (m *Manager) Use(ctx context.Context, id ID, use func(*Instance) error) err
 	return use(in)
 }
 
-// Delete deletes an instance that is in use. The instance is deleted even if its last automatic commit fails.
+// Delete deletes an instance that is in use, at its client's request. The instance is deleted even if its last
+// automatic commit fails.
 func (m *Manager) Delete(ctx context.Context, in *Instance) error {
+	in.confirm()
+	return m.remove(ctx, in)
+}
+
+func (m *Manager) remove(ctx context.Context, in *Instance) error {
 	err := in.autoCommit(ctx)
 	in.leave()
 	m.config.Host.CloseClient(in.client.Load())
@@ -166,7 +172,8 @@ func (m *Manager) expire(idle time.Duration) (expired int) {
 		expired++
 		closing.Go(func() {
 			defer func() { <-in.busy }()
-			if err := m.Delete(h.Life, in); err != nil {
+			err := m.remove(h.Life, in)
+			if err != nil {
 				h.Logger.Warn("cannot commit the offsets of an idle consumer instance", "group", in.id.Group, "error", err)
 			}
 		})

@@ -43,7 +43,7 @@ func (in *Instance) Commit(ctx context.Context, offsets map[metadata.Key]Offset)
 	}
 	return in.commit(ctx, in.member(), func() map[metadata.Key]Offset {
 		if offsets == nil {
-			return in.positionsToCommit(true)
+			return in.currentOffsets()
 		}
 		return in.withEpochs(offsets)
 	})
@@ -63,15 +63,47 @@ func (in *Instance) withEpochs(offsets map[metadata.Key]Offset) map[metadata.Key
 	return offsets
 }
 
-// positionsToCommit returns all positions, or those that have changed. The caller holds mu.
-func (in *Instance) positionsToCommit(all bool) map[metadata.Key]Offset {
+// currentOffsets returns all positions. The caller holds mu.
+func (in *Instance) currentOffsets() map[metadata.Key]Offset {
 	offsets := map[metadata.Key]Offset{}
 	for key, p := range in.positions { //det:ok copies a map
-		if p.offset >= 0 && (p.dirty || all) {
+		if p.offset >= 0 {
 			offsets[key] = Offset{Offset: p.offset, epoch: p.epoch, topicID: p.topicID}
 		}
 	}
 	return offsets
+}
+
+// confirmedOffsets returns the confirmed part of the positions that have changed. The caller holds mu.
+func (in *Instance) confirmedOffsets() map[metadata.Key]Offset {
+	offsets := map[metadata.Key]Offset{}
+	for key, p := range in.positions { //det:ok copies a map
+		at := cmp.Or(p.unconfirmed, &p.place)
+		if at.offset >= 0 && p.dirty {
+			offsets[key] = Offset{Offset: at.offset, epoch: at.epoch, topicID: p.topicID}
+		}
+	}
+	return offsets
+}
+
+// confirm records that the client has finished with the records of its last poll.
+func (in *Instance) confirm() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, p := range in.positions { //det:ok each entry is independent
+		p.unconfirmed = nil
+	}
+}
+
+// markCommitted records a stored offset. No automatic commit may move the group back before it.
+func (p *position) markCommitted(offset int64) {
+	switch {
+	case offset == p.offset:
+		p.dirty = false
+		p.unconfirmed = nil
+	case p.unconfirmed != nil && offset > p.unconfirmed.offset:
+		p.unconfirmed = &place{min(offset, p.offset), p.epoch}
+	}
 }
 
 func (in *Instance) autoCommit(ctx context.Context) error { return in.autoCommitAs(ctx, in.member()) }
@@ -83,7 +115,7 @@ func (in *Instance) autoCommitAs(ctx context.Context, member *kgo.Client) error 
 	}
 	ctx, cancel := timeout.Context(ctx, in.config.Host.Clock, autoCommitTimeout)
 	defer cancel()
-	return in.commit(ctx, member, func() map[metadata.Key]Offset { return in.positionsToCommit(false) })
+	return in.commit(ctx, member, in.confirmedOffsets)
 }
 
 // commit stores the offsets that choose returns, or fails. It calls choose while it holds mu.
@@ -109,8 +141,9 @@ func (in *Instance) commit(ctx context.Context, member *kgo.Client, choose func(
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	for key, committed := range offsets { //det:ok each entry is independent
-		if p := in.positions[key]; p != nil && p.offset == committed.Offset {
-			p.dirty = false
+		p := in.positions[key]
+		if p != nil {
+			p.markCommitted(committed.Offset)
 		}
 	}
 	return nil

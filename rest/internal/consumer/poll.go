@@ -56,6 +56,7 @@ func (in *Instance) Poll(r *wire.Request, registry *formats.Registry, limit time
 		return wire.Errorf(wire.IllegalState, "The instance has no subscription and no assigned partitions.")
 	}
 	started := h.Clock.Mono()
+	in.confirm()
 	err := in.commitPeriodically(ctx)
 	if err != nil {
 		return err
@@ -82,6 +83,9 @@ func (in *Instance) Poll(r *wire.Request, registry *formats.Registry, limit time
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	for at, c := range p.cursors { //det:ok each entry is independent
+		if p.records > 0 && at.offset != c.offset {
+			at.unconfirmed = new(at.place)
+		}
 		at.dirty = at.dirty || at.offset != c.offset
 		at.place = c.place
 	}

@@ -37,8 +37,18 @@ func (in *Instance) uncommitted() bool {
 	return false
 }
 
-// revoke gives up the positions for a rebalance. It waits for a response that is being sent. With manual
-// commits, it also waits for the commit or the next poll.
+// processing reports whether the client has records that it has not confirmed. The caller holds mu.
+func (in *Instance) processing() bool {
+	for _, p := range in.positions { //det:ok any position suffices
+		if p.unconfirmed != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// revoke gives up the positions for a rebalance. It waits for a response that is being sent, and then
+// for the commit or the next poll.
 func (in *Instance) revoke(ctx context.Context, member *kgo.Client) {
 	h := in.config.Host
 	deadline := h.Clock.Mono().Add(in.config.PollInterval)
@@ -62,7 +72,10 @@ func (in *Instance) requestRevocation() bool {
 		return true
 	}
 	in.state = revoking
-	return !in.responding && (in.AutoCommit || !in.uncommitted())
+	if in.AutoCommit {
+		return !in.responding && !in.processing()
+	}
+	return !in.responding && !in.uncommitted()
 }
 
 // dropPositions ends the assignment, and notes whether the application can still expect a commit to succeed.

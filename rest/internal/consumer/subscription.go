@@ -152,6 +152,7 @@ func (in *Instance) join(s *subscription) (err error) {
 
 // Unsubscribe removes the subscription or the manual assignment.
 func (in *Instance) Unsubscribe(ctx context.Context) error {
+	in.confirm()
 	err := in.autoCommit(ctx)
 	in.leave()
 	in.mu.Lock()

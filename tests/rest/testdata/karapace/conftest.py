@@ -17,6 +17,7 @@ async def proxy(registry, *settings):
     """A client of a new proxy that has the size limits of Karapace's fixture."""
     command = [os.environ["MOLDAU"], "rest", "-b", os.environ["KAFKA"], "--listen", "127.0.0.1:0"]
     limits = f"producer.max.request.size={REST_PRODUCER_MAX_REQUEST_BYTES}", "moldau.rest.request.max.bytes=1048576"
+    command += ["--set", "consumer.isolation.level=read_uncommitted"]  # Confluent's default
     for setting in f"schema.registry.url={registry.endpoint.to_url()}", *limits, *settings:
         command += ["--set", setting]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
