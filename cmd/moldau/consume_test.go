@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"io"
 	"os"
@@ -148,24 +147,49 @@ func TestConsumeToAnEndThatIsDeleted(t *testing.T) {
 	}
 }
 
-// With --read-committed, the command does not wait for an open transaction.
+// The command skips aborted records, and does not wait for an open transaction.
 func TestConsumeToAnOpenTransaction(t *testing.T) {
 	fake := fakeCluster(t, 1)
 	env := map[string]string{"MOLDAU_BROKERS": fake.ListenAddrs()[0]}
 	invoke(env, "a\n", "produce", "t")
-	producer, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.TransactionalID("open"))
+	begin := func(id string) *kgo.Client {
+		producer, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.TransactionalID(id))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(producer.Close)
+		record := &kgo.Record{Topic: "t", Value: []byte(id)}
+		err = errors.Join(producer.BeginTransaction(), producer.ProduceSync(t.Context(), record).FirstErr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return producer
+	}
+	aborted := begin("aborted")
+	begin("open")
+	err := aborted.EndTransaction(t.Context(), kgo.TryAbort) // its marker follows the last stable offset
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer producer.Close()
-	if err := producer.BeginTransaction(); err != nil {
-		t.Fatal(err)
-	}
-	if err := producer.ProduceSync(context.Background(), &kgo.Record{Topic: "t", Value: []byte("b")}).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
-	interruptEndless(t, fake)
-	if got := invoke(env, "", "consume", "t", "-e", "--read-committed"); got != "a\n" {
-		t.Errorf("got %s", got)
+	const warning = "an open transaction ends the output of t-0 at offset 2;"
+	for _, c := range []struct {
+		flag, want string
+		warns      bool
+	}{
+		{flag: "--offset=start", want: "a\n", warns: true},
+		{flag: "--until=2", want: "a\n"},
+		{flag: "--read-committed", want: "a\n"},
+		{flag: "--read-committed=false", want: "a\naborted\nopen\n"},
+	} {
+		got := invoke(env, "", "consume", "t", "-e", c.flag)
+		var values string
+		for line := range strings.Lines(got) {
+			if !strings.Contains(line, warning) {
+				values += line
+			}
+		}
+		if values != c.want || (values != got) != c.warns {
+			t.Errorf("%s: got %s", c.flag, got)
+		}
 	}
 }

@@ -42,6 +42,7 @@ type options struct {
 	output     string
 	exitAtEnd  bool
 	committed  bool
+	warnsOpen  bool // committed is true only by default, so the user may not expect to miss records
 	schema     bool
 	registry   string
 	share      shareOptions
@@ -72,13 +73,15 @@ func Command(a *clikit.App) *cobra.Command {
 	cmd.Flags().StringVar(&c.protocol, "group-protocol", "classic", "rebalance protocol of the group: classic, or consumer (KIP-848)")
 	cmd.Flags().StringVarP(&c.output, "output", "f", "", `format string for each record, such as '%k %v\n'`)
 	cmd.Flags().BoolVarP(&c.exitAtEnd, "exit-at-end", "e", false, "exit after reaching the current end of each partition")
-	cmd.Flags().BoolVar(&c.committed, "read-committed", false, "skip the records of open and aborted transactions (isolation.level=read_committed)")
+	cmd.Flags().BoolVar(&c.committed, "read-committed", true,
+		"skip aborted transactions and wait for open ones; =false prints all records (isolation.level)")
 	cmd.Flags().BoolVar(&c.schema, "schema", a.Getenv("MOLDAU_REGISTRY") != "", "decode keys and values that start with a schema ID and print them as JSON; implied by --registry or MOLDAU_REGISTRY")
 	schema.RegistryFlag(a, cmd, &c.registry)
 	c.share.register(cmd)
 	c.protobuf.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c.topics = args
+		c.warnsOpen = !cmd.Flags().Changed("read-committed")
 		if c.count < 0 {
 			return clikit.Usagef("invalid value \"%d\" for --num: must be at least 0", c.count)
 		}
@@ -153,13 +156,14 @@ func consume(ctx context.Context, a *clikit.App, c *options, from startPoint, pr
 		a.Needs(acl.Read, acl.Group, c.group)
 	}
 	r := &consumer{app: a, options: c, admin: kadm.NewClient(lookup), print: print, position: map[string]map[int32]int64{}}
+	r.lookup = lookup
 	if err := r.prepare(ctx, from); err != nil {
 		return err
 	}
 	if c.share.enabled {
-		return (&queueConsumer{consumer: r, lookup: lookup}).consume(ctx, from)
+		return (&queueConsumer{r}).consume(ctx, from)
 	}
-	err = r.open(lookup, r.opts(from.option()))
+	err = r.open(r.opts(from.option()))
 	if err != nil {
 		return err
 	}
@@ -169,8 +173,8 @@ func consume(ctx context.Context, a *clikit.App, c *options, from startPoint, pr
 
 // open creates the client that consumes. It does not check the connection, because lookup has reached
 // the cluster, and a consumer waits for a broker that fails after that.
-func (r *consumer) open(lookup *kgo.Client, opts []kgo.Opt) (err error) {
-	seeds, _ := lookup.OptValue(kgo.SeedBrokers).([]string)
+func (r *consumer) open(opts []kgo.Opt) (err error) {
+	seeds, _ := r.lookup.OptValue(kgo.SeedBrokers).([]string)
 	r.client, err = r.app.Connector().Open(seeds, opts...)
 	return err
 }
@@ -190,7 +194,8 @@ func (r *consumer) leave() {
 type consumer struct {
 	*options
 	app      *clikit.App
-	admin    *kadm.Client
+	lookup   *kgo.Client
+	admin    *kadm.Client // uses lookup
 	client   *kgo.Client
 	print    printer
 	assigned map[string][]int32         // the partitions to read; for a group, those of all members
@@ -234,6 +239,10 @@ func (r *consumer) prepare(ctx context.Context, from startPoint) error {
 	if !r.exitAtEnd {
 		return nil
 	}
+	var written kadm.ListedOffsets
+	if r.warnsOpen && !r.share.enabled { // before the ends, so that only an open transaction makes them lower
+		written, _ = r.admin.ListEndOffsets(ctx, r.topics...) // only for the warning
+	}
 	listEnds := r.admin.ListEndOffsets
 	if r.committed { // an open transaction may hold back later records indefinitely
 		listEnds = r.admin.ListCommittedOffsets
@@ -244,7 +253,12 @@ func (r *consumer) prepare(ctx context.Context, from startPoint) error {
 	if err := r.initPositions(ctx, from); err != nil {
 		return err
 	}
-	return r.applyUntil(ctx)
+	err = r.applyUntil(ctx, r.ends, written)
+	if err != nil {
+		return err
+	}
+	r.warnOpenTransactions(written)
+	return nil
 }
 
 // requireOffsets fails if an offset is missing for a partition to be read, because an unknown end
@@ -431,7 +445,7 @@ func (r *consumer) reportStalled() {
 }
 
 // skipUnreachable advances the positions past records that this member will never receive, because
-// they were deleted or were consumed by other members.
+// they were deleted, aborted, or consumed by other members.
 func (r *consumer) skipUnreachable(ctx context.Context) error {
 	starts, _ := r.admin.ListStartOffsets(ctx, r.topics...) // missing offsets are requested again after the next poll
 	starts.Each(func(o kadm.ListedOffset) {
@@ -439,6 +453,9 @@ func (r *consumer) skipUnreachable(ctx context.Context) error {
 			r.advance(o.Topic, o.Partition, o.Offset)
 		}
 	})
+	if r.committed {
+		r.skipAborted(ctx)
+	}
 	if r.group == "" {
 		return nil
 	}

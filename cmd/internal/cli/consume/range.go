@@ -46,20 +46,23 @@ func (c *options) parseRange(now time.Time) (startPoint, error) {
 	return from, nil
 }
 
-// applyUntil lowers the end offsets to the position in --until.
-func (r *consumer) applyUntil(ctx context.Context) (err error) {
+// applyUntil lowers the offsets in the lists to the position in --until.
+func (r *consumer) applyUntil(ctx context.Context, lists ...kadm.ListedOffsets) (err error) {
 	var atTime kadm.ListedOffsets
 	if r.stop.kind == fromTime {
 		atTime, err = r.requireOffsets(r.admin.ListOffsetsAfterMilli(ctx, max(r.stop.value, 0), r.topics...))
 	}
-	r.ends.Each(func(end kadm.ListedOffset) {
-		if r.stop.kind == fromOffset {
-			end.Offset = min(end.Offset, r.stop.value)
-		} else if at, ok := atTime.Lookup(end.Topic, end.Partition); ok {
-			end.Offset = min(end.Offset, at.Offset)
-		}
-		r.ends[end.Topic][end.Partition] = end
-	})
+	for _, ends := range lists {
+		ends.Each(func(end kadm.ListedOffset) {
+			at, known := atTime.Lookup(end.Topic, end.Partition)
+			if r.stop.kind == fromOffset {
+				end.Offset = min(end.Offset, r.stop.value)
+			} else if known {
+				end.Offset = min(end.Offset, at.Offset)
+			}
+			ends[end.Topic][end.Partition] = end
+		})
+	}
 	return err
 }
 

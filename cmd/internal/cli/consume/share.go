@@ -56,7 +56,7 @@ func (c *options) checkShare(cmd *cobra.Command) error {
 		return nil
 	case o.status == 0:
 		return clikit.Usagef("invalid value %q for --ack: must be accept, release or reject", o.ack)
-	case c.committed:
+	case cmd.Flags().Changed("read-committed"):
 		return clikit.Usagef("--read-committed cannot be used with --share: set share.isolation.level on the group")
 	case cmd.Flags().Changed("group-protocol"):
 		return clikit.Usagef("--group-protocol cannot be used with --share")
@@ -70,10 +70,7 @@ func (c *options) checkShare(cmd *cobra.Command) error {
 }
 
 // queueConsumer is a consume command that reads as a member of a share group.
-type queueConsumer struct {
-	*consumer
-	lookup *kgo.Client
-}
+type queueConsumer struct{ *consumer }
 
 func (q *queueConsumer) consume(ctx context.Context, from startPoint) (err error) {
 	if err := q.setStart(ctx, from); err != nil {
@@ -93,7 +90,7 @@ func (q *queueConsumer) consume(ctx context.Context, from startPoint) (err error
 	if q.count > 0 { // a record that is acquired but not printed uses up one of its deliveries
 		opts = append(opts, kgo.ShareMaxRecords(int32(min(q.count, shareRecordsMax))), kgo.ShareMaxRecordsStrict())
 	}
-	err = q.open(q.lookup, opts)
+	err = q.open(opts)
 	if err != nil {
 		return err
 	}
