@@ -20,7 +20,7 @@ var controllerScripts = map[int16]script{
 	56: scriptAlterPartition, 57: scriptUpdateFeatures, 58: scriptEnvelope, 59: scriptFetchSnapshot,
 	60: scriptControllerDescribeCluster, 62: scriptBrokerRegistration, 63: scriptBrokerHeartbeat, 64: scriptUnregisterBroker, 94: scriptUnregisterController,
 	67: scriptAllocateProducerIDs, 70: scriptControllerRegistration, 73: scriptAssignReplicas,
-	80: scriptAddRaftVoter, 81: scriptRemoveRaftVoter,
+	32: scriptDescribeConfigs, 50: scriptDescribeScram, 80: scriptAddRaftVoter, 81: scriptRemoveRaftVoter,
 }
 
 // keyless returns a batch whose second record has no key.

@@ -23,7 +23,7 @@ var (
 
 // differencesFile lists where responses may differ from Kafka's, and why. The reasons are included
 // in docs/reference/protocol.md.
-const differencesFile = "api/testdata/differences.txt"
+const differencesFile = "request/api/testdata/differences.txt"
 
 // TestResponsesMatchKafka sends the valid and invalid requests of the golden scripts to a node and to
 // Apache Kafka, and compares the responses field by field. A new API key needs only a script.
@@ -32,6 +32,7 @@ func TestResponsesMatchKafka(t *testing.T) {
 		t.Skip("runs with -kafka only: tests/differential starts one")
 	}
 	allowed := readDifferences(t)
+	servedLocally := []kmsg.Key{kmsg.Fetch, kmsg.DescribeConfigs}
 	for _, l := range []struct {
 		name, theirs string
 		ours         func(*node) *client
@@ -47,7 +48,8 @@ func TestResponsesMatchKafka(t *testing.T) {
 		ranges := advertised(l.ours(n))
 		n.stop()
 		for _, r := range ranges {
-			if l.name == "controller" && brokerScripts[r.ApiKey] != nil && r.ApiKey != 1 {
+			forwarded := brokerScripts[r.ApiKey] != nil && !slices.Contains(servedLocally, kmsg.Key(r.ApiKey))
+			if l.name == "controller" && forwarded {
 				continue // brokers forward these, so they are already compared
 			}
 			name := kmsg.NameForKey(r.ApiKey)

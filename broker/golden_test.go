@@ -31,6 +31,7 @@ func goldenNode(t *testing.T) *node {
 		config.Property{Name: "share.coordinator.state.topic.num.partitions", Value: "1"},
 		config.Property{Name: "moldau.log.level", Value: "error"}, // Apache Kafka's level without a logging configuration
 		config.Property{Name: "group.initial.rebalance.delay.ms", Value: "0"},
+		config.Property{Name: "moldau.share.isolation.level", Value: "read_uncommitted"}, // Apache Kafka's default
 	)
 }
 

@@ -68,7 +68,8 @@ func (b *Broker) startQuorum(store *raftmeta.Store) error {
 	if n := q.Voters(); n > 0 && len(set.Voters) > n {
 		b.cfg.Events.Emit(VotersPassedOver{Named: len(set.Voters), Voters: n})
 	}
-	b.listenerGate.open(api.NewController(set.NodeID, b.identity.ClusterID, q, b.holder.Load, b.access, b.logins), q)
+	node := api.NodeConfig{NodeID: set.NodeID, Settings: set, LogLevel: b.cfg.LogLevel, Layers: b.layers}
+	b.listenerGate.open(api.NewController(node, b.identity.ClusterID, q, b.holder.Load, b.access, b.logins), q)
 	return nil
 }
 

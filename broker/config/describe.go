@@ -40,10 +40,14 @@ func DescribeGroup(l Layers, names []string) []Description {
 	return describe(&l, table.groups, names)
 }
 
-// DescribeBroker describes the properties of one broker.
-func DescribeBroker(l Layers, names []string) []Description {
+// DescribeBroker describes the properties of one node in a cluster with that many registered brokers.
+func DescribeBroker(l Layers, brokers int, names []string) []Description {
 	l.Topic, l.Derived = nil, nil
-	return append(describe(&l, table.brokers, names), describeOthers(l.brokerLayers(), names)...)
+	out := describe(&l, table.brokers, names)
+	for i := range out {
+		l.describeComputedDefault(&out[i], brokers)
+	}
+	return append(out, describeOthers(l.brokerLayers(), names)...)
 }
 
 // DescribeDefaultBroker describes only the dynamic cluster-wide defaults.

@@ -58,6 +58,7 @@ var deviations = map[string]string{
 	"broker share.coordinator.state.topic.replication.factor": "null",
 	"broker transaction.state.log.min.isr":                    "null",
 	"broker transaction.state.log.replication.factor":         "null",
+	"group share.isolation.level":                             "read_committed",
 	"topic min.insync.replicas":                               "null",
 }
 
@@ -231,7 +232,7 @@ func TestDescribeMatchesKafka(t *testing.T) {
 	for _, d := range DescribeTopic(topic, nil) {
 		got["topic "+d.Name] = describeText(d)
 	}
-	for _, d := range DescribeBroker(l, nil) {
+	for _, d := range DescribeBroker(l, 1, nil) {
 		got["broker "+d.Name] = describeText(d)
 	}
 	resource := ""
@@ -246,6 +247,9 @@ func TestDescribeMatchesKafka(t *testing.T) {
 		}
 		name, _, _ := strings.Cut(line, "=")
 		key := resource + name
+		if strings.Contains(got[key], name+"=null ") && !strings.Contains(line, name+"=null ") {
+			t.Errorf("%sgot  %s\nwant a value, as in %s", resource, got[key], line)
+		}
 		if _, deviates := deviations[key]; deviates || isFixedHere(key) {
 			continue
 		}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"log/slog"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,18 +14,57 @@ import (
 	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
+// NodeConfig is the configuration of one node. Broker and controller listeners both describe it, and
+// change its log level.
+type NodeConfig struct {
+	NodeID   int32
+	Settings *config.Broker
+	LogLevel *slog.LevelVar
+	// Layers returns the layers of a topic, or those of the node if topic is empty.
+	Layers func(img *metaimage.Image, topic string) config.Layers
+}
+
+func (h *Handler) node() NodeConfig {
+	return NodeConfig{NodeID: h.cfg.NodeID, Settings: h.cfg.Settings, LogLevel: h.cfg.LogLevel, Layers: h.cfg.Layers}
+}
+
+// describeFunc describes the named properties of a resource, or all of them if names is nil.
+type describeFunc func(
+	img *metaimage.Image, res kmsg.DescribeConfigsRequestResource, names []string,
+) ([]config.Description, kafka.ErrorCode, string)
+
 // describeConfigs handles DescribeConfigs (key 32, KIP-133). v1 adds synonyms (KIP-226), and v3
 // adds types and documentation (KIP-569).
 func (h *Handler) describeConfigs(_ *server.Request, r *kmsg.DescribeConfigsRequest) kmsg.Response {
+	return h.node().describeAll(h.cfg.Manager.Image(), r, h.describeResource)
+}
+
+// describeResource is the describeFunc of a broker, which also knows the keys and the tenants' usage.
+func (h *Handler) describeResource(
+	img *metaimage.Image, res kmsg.DescribeConfigsRequestResource, names []string,
+) ([]config.Description, kafka.ErrorCode, string) {
+	switch res.ResourceType {
+	case encryption.ResourceType:
+		return h.describeKeys(names)
+	case tenant.ResourceType:
+		return h.describeTenant(img, res.ResourceName, names)
+	}
+	return h.node().describeResource(img, res, names)
+}
+
+func (n NodeConfig) describeAll(img *metaimage.Image, r *kmsg.DescribeConfigsRequest, one describeFunc) kmsg.Response {
 	resp := kmsg.NewPtrDescribeConfigsResponse()
-	img := h.cfg.Manager.Image()
 	for _, res := range dedupe(r.Resources, resourceNameOf) {
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = res.ResourceType, res.ResourceName
-		list, code, text := h.describeResource(img, res)
+		names := res.ConfigNames
+		if len(names) == 0 {
+			names = nil // all
+		}
+		list, code, text := one(img, res, names)
 		out.ErrorCode, out.ErrorMessage = int16(code), ptr(text)
 		if res.ResourceType == kmsg.ConfigResourceTypeBrokerLogger && code == kafka.ErrNone {
-			out.Configs = h.describeLoggers(res.ConfigNames)
+			out.Configs = n.describeLoggers(res.ConfigNames)
 		}
 		for i := range list {
 			out.Configs = append(out.Configs, describedConfig(&list[i], r))
@@ -34,11 +74,10 @@ func (h *Handler) describeConfigs(_ *server.Request, r *kmsg.DescribeConfigsRequ
 	return resp
 }
 
-func (h *Handler) describeResource(img *metaimage.Image, res kmsg.DescribeConfigsRequestResource) ([]config.Description, kafka.ErrorCode, string) {
-	names := res.ConfigNames
-	if len(names) == 0 {
-		names = nil // all
-	}
+// describeResource is the describeFunc for Kafka's resource types.
+func (n NodeConfig) describeResource(
+	img *metaimage.Image, res kmsg.DescribeConfigsRequestResource, names []string,
+) ([]config.Description, kafka.ErrorCode, string) {
 	switch res.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
 		switch {
@@ -47,22 +86,20 @@ func (h *Handler) describeResource(img *metaimage.Image, res kmsg.DescribeConfig
 		case img.TopicByName(res.ResourceName) == nil:
 			return nil, kafka.ErrUnknownTopicOrPartition, "topic " + res.ResourceName + " does not exist"
 		}
-		return config.DescribeTopic(h.cfg.Layers(img, res.ResourceName), names), kafka.ErrNone, ""
+		return config.DescribeTopic(n.Layers(img, res.ResourceName), names), kafka.ErrNone, ""
 	case kmsg.ConfigResourceTypeBroker:
-		l := h.cfg.Layers(img, "")
+		l := n.Layers(img, "")
 		if res.ResourceName == "" {
 			return config.DescribeDefaultBroker(l.DefaultBroker, names), kafka.ErrNone, ""
 		}
-		if res.ResourceName != strconv.Itoa(int(h.cfg.NodeID)) {
-			return nil, kafka.ErrInvalidRequest, "broker " + res.ResourceName + " is not the broker that received the request, which is " + strconv.Itoa(int(h.cfg.NodeID))
+		wrong := n.checkID(res.ResourceName)
+		if wrong != "" {
+			return nil, kafka.ErrInvalidRequest, wrong
 		}
-		return config.DescribeBroker(l, names), kafka.ErrNone, ""
-	case encryption.ResourceType:
-		return h.describeKeys(names)
-	case tenant.ResourceType:
-		return h.describeTenant(img, res.ResourceName, names)
+		return config.DescribeBroker(l, img.NumBrokers(), names), kafka.ErrNone, ""
 	case kmsg.ConfigResourceTypeBrokerLogger:
-		if wrong := h.checkLoggerBroker(res.ResourceName); wrong != "" {
+		wrong := n.checkID(res.ResourceName)
+		if wrong != "" {
 			return nil, kafka.ErrInvalidRequest, wrong
 		}
 		return nil, kafka.ErrNone, ""
@@ -70,7 +107,7 @@ func (h *Handler) describeResource(img *metaimage.Image, res kmsg.DescribeConfig
 		if res.ResourceName == "" {
 			return nil, kafka.ErrInvalidRequest, "the resource name is empty"
 		}
-		l := h.cfg.Layers(img, "")
+		l := n.Layers(img, "")
 		l.Group = img.ExplicitConfigs(metaimage.Resource{Type: metaimage.ResourceGroup, Name: res.ResourceName})
 		return config.DescribeGroup(l, names), kafka.ErrNone, ""
 	case kmsg.ConfigResourceTypeClientMetrics:

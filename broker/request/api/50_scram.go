@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/request/server"
 )
@@ -11,6 +12,10 @@ import (
 // describeScram handles DescribeUserScramCredentials (key 50, KIP-554). It lists the users that
 // have credentials and never returns the credentials.
 func (h *Handler) describeScram(_ *server.Request, r *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
+	return describeScram(h.cfg.Manager.Image(), r)
+}
+
+func describeScram(img *metaimage.Image, r *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
 	at := map[string]int{}
 	twice := map[string]bool{}
@@ -23,7 +28,7 @@ func (h *Handler) describeScram(_ *server.Request, r *kmsg.DescribeUserSCRAMCred
 		resp.Results = append(resp.Results, scramResult(u.Name))
 	}
 	all := len(r.Users) == 0
-	for c := range h.cfg.Manager.Image().Scrams() {
+	for c := range img.Scrams() {
 		i, ok := at[c.Name]
 		if !ok && !all {
 			continue

@@ -30,7 +30,7 @@ type Quorum interface {
 
 // ControllerHandler serves the controller listener. It implements server.Handler.
 type ControllerHandler struct {
-	nodeID    int32
+	node      NodeConfig
 	clusterID string
 	guard     *guard
 	gate      gate
@@ -46,11 +46,11 @@ type ControllerHandler struct {
 
 // NewController returns a ControllerHandler.
 func NewController(
-	nodeID int32, clusterID string, q Quorum, image func() *metaimage.Image,
+	node NodeConfig, clusterID string, q Quorum, image func() *metaimage.Image,
 	access *access.Access, logins *access.Logins,
 ) *ControllerHandler {
 	return &ControllerHandler{
-		nodeID: nodeID, clusterID: clusterID, guard: newGuard(),
+		node: node, clusterID: clusterID, guard: newGuard(),
 		rules: controllerRules(), quorum: q, image: image, access: access, logins: logins, conns: map[session]*server.Conn{},
 	}
 }
@@ -87,7 +87,7 @@ func (h *ControllerHandler) recordHeartbeat(c *server.Conn, s session) {
 }
 
 // LimitsConcurrency implements server.Handler.
-func (h *ControllerHandler) LimitsConcurrency(int16) bool { return false }
+func (h *ControllerHandler) LimitsConcurrency(key int16) bool { return h.rules.turn(key) }
 
 // Serve implements server.Handler.
 func (h *ControllerHandler) Serve(req *server.Request) (server.Body, bool, error) {
@@ -175,6 +175,13 @@ func (h *ControllerHandler) handle(req *server.Request, may *access.Permissions,
 		return h.handleEnvelope(req, r)
 	case *kmsg.DescribeACLsRequest:
 		return describeACLs(h.access, h.image(), r)
+	case *kmsg.DescribeConfigsRequest:
+		return h.node.describeAll(h.image(), r, h.node.describeResource)
+	case *kmsg.DescribeUserSCRAMCredentialsRequest:
+		return describeScram(h.image(), r)
+	case *kmsg.IncrementalAlterConfigsRequest:
+		submit := func(rest kmsg.Request) kmsg.Response { return h.dispatch(req, by, rest) }
+		return splitAlter(r, h.node.loggerChanges(r), submit)
 	case *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest:
 		if !h.access.Enabled() {
 			return errorresponse.New(r, kafka.ErrSecurityDisabled, noAuthorizer)
@@ -225,7 +232,7 @@ func (h *ControllerHandler) dispatch(req *server.Request, by *quota.Payer, decod
 
 func (h *ControllerHandler) apiVersions(r *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsResponse {
 	resp := kmsg.NewPtrApiVersionsResponse()
-	code := bootstrapCheck(r, h.clusterID, h.nodeID)
+	code := bootstrapCheck(r, h.clusterID, h.node.NodeID)
 	if r.Version >= 5 && r.ClusterID != nil && *r.ClusterID != "" && *r.ClusterID != h.clusterID {
 		code = kafka.ErrRebootstrapRequired // nodes use this to check the cluster ID, and may not know the node ID
 	}

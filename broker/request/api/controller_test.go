@@ -25,7 +25,7 @@ func (*fakeQuorum) Fence(uint64) bool { return false }
 // A broker that has reconnected is not reported as gone when its old connection closes.
 func TestBrokerIsGoneWithItsNewestConnection(t *testing.T) {
 	q := &fakeQuorum{}
-	h := NewController(1, "c", q, nil, nil, nil)
+	h := NewController(NodeConfig{NodeID: 1}, "c", q, nil, nil, nil)
 	old, next := &server.Conn{}, &server.Conn{}
 	h.recordHeartbeat(old, session{2, 7})
 	h.recordHeartbeat(next, session{2, 7})
@@ -50,7 +50,8 @@ func TestBrokersPayNoQuota(t *testing.T) {
 	}{
 		{client: kafka.BrokerClientID, want: true}, {client: "admin"}, {client: "admin", trusted: true, want: true}, {client: "other", authorizes: true, want: true},
 	} {
-		h := NewController(1, "c", &fakeQuorum{}, nil, access.New(access.Config{Authorize: c.authorizes}), nil)
+		rights := access.New(access.Config{Authorize: c.authorizes})
+		h := NewController(NodeConfig{NodeID: 1}, "c", &fakeQuorum{}, nil, rights, nil)
 		if got := h.fromBroker(&server.Request{Conn: &server.Conn{Trusted: c.trusted}, ClientID: []byte(c.client)}); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
@@ -83,7 +84,7 @@ func TestOnlyNodesFenceAController(t *testing.T) {
 	} {
 		q := &fencedQuorum{}
 		image := func() *metaimage.Image { return metaimage.New("c") }
-		h := NewController(1, "c", q, image, access.New(access.Config{Authorize: c.authorize}), nil)
+		h := NewController(NodeConfig{NodeID: 1}, "c", q, image, access.New(access.Config{Authorize: c.authorize}), nil)
 		req := &kmsg.ApiVersionsRequest{Version: 5, ClusterID: &c.cluster}
 		historyid.ID{Term: 7, Random: 1}.SetOn(&req.UnknownTags)
 		may := h.access.OfConn(c.conn, image)

@@ -40,21 +40,24 @@ func loggerLevel(level slog.Level) string {
 }
 
 // describeLoggers returns the levels of the named loggers, or of all loggers if names is empty.
-func (h *Handler) describeLoggers(names []string) (out []kmsg.DescribeConfigsResponseResourceConfig) {
+func (n NodeConfig) describeLoggers(names []string) (out []kmsg.DescribeConfigsResponseResourceConfig) {
 	for _, name := range loggers {
 		if len(names) > 0 && !slices.Contains(names, name) {
 			continue
 		}
 		c := kmsg.NewDescribeConfigsResponseResourceConfig()
-		c.Name, c.Value, c.Source = name, ptr(loggerLevel(h.cfg.LogLevel.Level())), kmsg.ConfigSourceDynamicBrokerLoggerConfig
+		c.Name = name
+		c.Value = ptr(loggerLevel(n.LogLevel.Level()))
+		c.Source = kmsg.ConfigSourceDynamicBrokerLoggerConfig
 		out = append(out, c)
 	}
 	return out
 }
 
-// checkLoggerBroker returns an error message if a logger resource does not name this broker.
-func (h *Handler) checkLoggerBroker(broker string) string {
-	switch own := strconv.Itoa(int(h.cfg.NodeID)); broker {
+// checkID returns an error message if the name of a resource is not this node's ID.
+func (n NodeConfig) checkID(broker string) string {
+	own := strconv.Itoa(int(n.NodeID))
+	switch broker {
 	case own:
 		return ""
 	case "":
@@ -69,39 +72,75 @@ func (h *Handler) checkLoggerBroker(broker string) string {
 // operations on the encryption keys. The controller handles everything else.
 func (h *Handler) incrementalAlterConfigs(req *server.Request, r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
 	rejected := h.threadErrorsOf(r)
-	own := func(res kmsg.IncrementalAlterConfigsRequestResource) bool {
-		return res.ResourceType == kmsg.ConfigResourceTypeBrokerLogger || res.ResourceType == encryption.ResourceType || rejected.has(res.ResourceType, res.ResourceName)
+	loggerChanges := h.node().loggerChanges(r)
+	local := func(res *alteredResource) localChange {
+		switch {
+		case rejected.has(res.ResourceType, res.ResourceName):
+			return func() (kafka.ErrorCode, string) { return kafka.ErrInvalidRequest, rejected[res.ResourceName] }
+		case res.ResourceType == encryption.ResourceType:
+			return func() (kafka.ErrorCode, string) { return h.alterKeys(res, r.ValidateOnly) }
+		}
+		return loggerChanges(res)
 	}
-	if !slices.ContainsFunc(r.Resources, own) {
-		return asBroker(h.forwardFor(req, r))
-	}
-	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	rest := *r
-	if rest.Resources = slices.DeleteFunc(slices.Clone(r.Resources), own); len(rest.Resources) > 0 {
-		resp = asBroker(h.forwardFor(req, &rest)).(*kmsg.IncrementalAlterConfigsResponse)
-	}
+	return splitAlter(r, local, func(rest kmsg.Request) kmsg.Response { return asBroker(h.forwardFor(req, rest)) })
+}
+
+type alteredResource = kmsg.IncrementalAlterConfigsRequestResource
+
+// localChange applies a change that concerns only the receiving node.
+type localChange func() (kafka.ErrorCode, string)
+
+// loggerChanges returns a function that returns the change of a logger resource of r, and nil for
+// any other resource.
+func (n NodeConfig) loggerChanges(r *kmsg.IncrementalAlterConfigsRequest) func(*alteredResource) localChange {
 	named := make(map[string]int)
 	for _, res := range r.Resources {
 		if res.ResourceType == kmsg.ConfigResourceTypeBrokerLogger {
 			named[res.ResourceName]++
 		}
 	}
+	return func(res *alteredResource) localChange {
+		if res.ResourceType != kmsg.ConfigResourceTypeBrokerLogger {
+			return nil
+		}
+		return func() (kafka.ErrorCode, string) {
+			if named[res.ResourceName] > 1 {
+				return kafka.ErrInvalidRequest, "duplicate logger resource for the same broker"
+			}
+			return n.alterLoggers(res, r.ValidateOnly)
+		}
+	}
+}
+
+// splitAlter submits the resources that have no local change to the controller, and then applies the
+// local changes. It returns nil if submit does.
+func splitAlter(
+	r *kmsg.IncrementalAlterConfigsRequest,
+	local func(*alteredResource) localChange, submit func(kmsg.Request) kmsg.Response,
+) kmsg.Response {
+	isLocal := func(res alteredResource) bool { return local(&res) != nil }
+	if !slices.ContainsFunc(r.Resources, isLocal) {
+		return submit(r)
+	}
+	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
+	rest := *r
+	rest.Resources = slices.DeleteFunc(slices.Clone(r.Resources), isLocal)
+	if len(rest.Resources) > 0 {
+		submitted := submit(&rest)
+		if submitted == nil {
+			return nil
+		}
+		resp = submitted.(*kmsg.IncrementalAlterConfigsResponse)
+	}
 	for i := range r.Resources {
 		res := &r.Resources[i]
-		if !own(*res) {
+		change := local(res)
+		if change == nil {
 			continue
 		}
 		out := kmsg.NewIncrementalAlterConfigsResponseResource()
 		out.ResourceType, out.ResourceName = res.ResourceType, res.ResourceName
-		code, text := kafka.ErrInvalidRequest, "duplicate logger resource for the same broker"
-		switch {
-		case res.ResourceType == kmsg.ConfigResourceTypeBroker:
-			text = rejected[res.ResourceName]
-		case res.ResourceType == encryption.ResourceType:
-			code, text = h.alterKeys(res, r.ValidateOnly)
-		case named[res.ResourceName] == 1:
-			code, text = h.alterLoggers(res, r.ValidateOnly)
-		}
+		code, text := change()
 		if code != kafka.ErrNone {
 			out.ErrorCode, out.ErrorMessage = int16(code), &text
 		}
@@ -132,11 +171,12 @@ func asBroker(resp kmsg.Response) kmsg.Response {
 }
 
 // alterLoggers changes the log level immediately if every requested change is valid.
-func (h *Handler) alterLoggers(res *kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool) (kafka.ErrorCode, string) {
-	if wrong := h.checkLoggerBroker(res.ResourceName); wrong != "" {
+func (n NodeConfig) alterLoggers(res *alteredResource, validateOnly bool) (kafka.ErrorCode, string) {
+	wrong := n.checkID(res.ResourceName)
+	if wrong != "" {
 		return kafka.ErrInvalidRequest, wrong
 	}
-	level := h.cfg.LogLevel.Level()
+	level := n.LogLevel.Level()
 	for _, c := range res.Configs {
 		if !slices.Contains(loggers[:], c.Name) {
 			return kafka.ErrInvalidConfig, "unknown logger " + strconv.Quote(c.Name) + ": the available loggers are " + strings.Join(loggers[:], ", ")
@@ -145,7 +185,7 @@ func (h *Handler) alterLoggers(res *kmsg.IncrementalAlterConfigsRequestResource,
 		case c.Op == kmsg.IncrementalAlterConfigOpDelete && c.Name == rootLogger:
 			return kafka.ErrInvalidRequest, "the level of the root logger cannot be deleted: set another level instead"
 		case c.Op == kmsg.IncrementalAlterConfigOpDelete:
-			level = h.cfg.Settings.NewLogLevel().Level()
+			level = n.Settings.NewLogLevel().Level()
 		case c.Op != kmsg.IncrementalAlterConfigOpSet:
 			return kafka.ErrInvalidRequest, "the level of a logger can only be set or deleted"
 		case c.Value == nil:
@@ -162,7 +202,7 @@ func (h *Handler) alterLoggers(res *kmsg.IncrementalAlterConfigsRequestResource,
 		}
 	}
 	if !validateOnly {
-		h.cfg.LogLevel.Set(level)
+		n.LogLevel.Set(level)
 	}
 	return kafka.ErrNone, ""
 }

@@ -7,9 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/clock/manual"
 )
 
 // Setting any logger's level changes the log level immediately and for all logger names. Deleting
@@ -17,7 +15,7 @@ import (
 func TestLoggersChangeTheLog(t *testing.T) {
 	settings := config.Default()
 	level := settings.NewLogLevel()
-	h := New(Config{NodeID: 1, Clock: manual.New(), Events: event.Discard{}, Settings: settings, LogLevel: level})
+	h := NodeConfig{NodeID: 1, Settings: settings, LogLevel: level}
 	for _, c := range []struct {
 		name, value string // an empty value deletes the level
 		only        bool

@@ -84,13 +84,21 @@ func TestStartBeyondLogEnd(t *testing.T) {
 // TestIsolationLevel checks that a read_committed group receives no records of open or aborted
 // transactions.
 func TestIsolationLevel(t *testing.T) {
-	for level, want := range map[string][2]string{"read_committed": {"", "1-1#1"}, "read_uncommitted": {"0-1#1", ""}} {
-		run(t, config.Map{"share.isolation.level": level}, func(w *world) {
+	committed := [2]string{"", "1-1#1"}
+	const unset = ""
+	for level, want := range map[string][2]string{
+		unset: committed, "read_committed": committed, "read_uncommitted": {"0-1#1", ""},
+	} {
+		group := config.Map{}
+		if level != unset {
+			group["share.isolation.level"] = level
+		}
+		run(t, group, func(w *world) {
 			a := w.open("a")
 			w.produceWith(batch.BuilderOptions{Producer: &batch.Producer{ID: 1}, Transactional: true}, "aborted")
 			w.produceWith(batch.BuilderOptions{Producer: &batch.Producer{ID: 2}, Transactional: true}, "open")
 			w.wantFetch(a, want[0])
-			if level == "read_committed" {
+			if want == committed {
 				w.endTransaction(1, batch.ControlAbort)
 				w.wantFetch(a, "")
 				w.endTransaction(2, batch.ControlCommit)

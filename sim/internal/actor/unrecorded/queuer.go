@@ -197,7 +197,7 @@ func (e *episode) configure(reset string) bool {
 	set(true, "share.renew.acknowledge.enable", e.renewals)
 	set(true, "moldau.share.redelivery.backoff.ms", e.backoff.Milliseconds())
 	set(true, "moldau.share.redelivery.backoff.max.ms", 2*e.backoff.Milliseconds())
-	set(e.committed, "share.isolation.level", "read_committed")
+	set(!e.committed, "share.isolation.level", "read_uncommitted")
 	set(e.delays, "moldau.share.delay.header", delayHeader)
 	set(e.letters, "errors.deadletterqueue.topic.name", "dlq."+e.name)
 	set(e.copies, "errors.deadletterqueue.copy.record.enable", true)
