@@ -52,8 +52,9 @@ func (l *partitionLog) convert() error {
 	if len(l.epochs.Entries()) == 0 { // only the file has the epoch of an empty log
 		l.epochs = l.kafkaEpochs
 	}
+	epochs := l.epochs.TruncateStart(l.start) // recovery needs this confirmation of the log start offset
 	// ReplaceFile syncs the directory, which also makes the new segments durable.
-	return vfs.ReplaceFile(l.fs, l.path, seglog.LeaderEpochFile, seglog.EncodeEpochs(l.epochs.Entries()))
+	return vfs.ReplaceFile(l.fs, l.path, seglog.LeaderEpochFile, seglog.EncodeEpochs(epochs.Entries()))
 }
 
 // recordStanding marks a replica that may have lost records. The controller elects it only if no

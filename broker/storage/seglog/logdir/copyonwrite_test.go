@@ -235,6 +235,7 @@ func TestStartOnFullCopyOnWriteDisk(t *testing.T) {
 	}
 	w.logs[1].append(1, 10_000)
 	w.logs[1].awaitDurable()
+	w.create(1, syncOptions()) // the marks do not know it, so recovery rewrites its partition.metadata
 	image := fsys.Clone()
 	f, err := image.Open(w.logs[1].p.segments()[0].Name(seglog.LogSuffix))
 	if err != nil {
@@ -245,6 +246,12 @@ func TestStartOnFullCopyOnWriteDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	fill(t, image)
+	image.OnCall(func(c memfs.Call) error { // the blank journal blocks that recovery removes must not suffice
+		if c.Op == memfs.OpWrite && strings.HasSuffix(c.Name, seglog.PartitionMetadataFile) {
+			return vfs.ErrNoSpace
+		}
+		return nil
+	})
 	n, _ := reopenOn(t, w, image)
 	image.SetCapacity(1 << 30)
 	n.checkpoint(true) // removes the old journal

@@ -57,6 +57,26 @@ func TestLogStartOfTheCheckpoint(t *testing.T) {
 	}
 }
 
+// TestLogStartOfARestoredLog checks that the checkpoint applies if nothing else could show the log start offset.
+func TestLogStartOfARestoredLog(t *testing.T) {
+	w := newWorld(t, memfs.New(), nil)
+	l := w.openWith(30, 1, 100)
+	offsets := seglog.EncodeOffsets([]seglog.OffsetEntry{{Topic: l.topic, Offset: 5}})
+	err := errors.Join(
+		w.d.Close(true, 7),
+		vfs.ReplaceFile(w.fs, testRoot, seglog.LogStartFile, offsets),
+		w.fs.Remove(l.p.path()+"/"+seglog.LeaderEpochFile),
+		w.fs.Remove(testRoot+"/"+journal.MarksFile),
+		w.fs.Remove(testRoot+"/"+seglog.CleanShutdownFile),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, states := reopen(t, w); states[l.id].LogStart != 5 {
+		t.Errorf("the log starts at %d, want 5", states[l.id].LogStart)
+	}
+}
+
 // TestRemovedDirectoryIsNotMadeAgain checks that a log directory that is removed while in use goes
 // offline at the next partition creation, before any further acknowledgement.
 func TestRemovedDirectoryIsNotMadeAgain(t *testing.T) {

@@ -141,6 +141,16 @@ func (d *Files) writeEpochs(path string, entries []seglog.EpochStart) error {
 // FillFolder writes partition.metadata, closes it, and makes it durable.
 func (d *Files) FillFolder(dir string, f vfs.File, id kafka.TopicPartition) error {
 	_, err := f.WriteAt(seglog.EncodePartitionMetadata(id.Topic), 0)
+	return d.finishFolder(dir, f, err)
+}
+
+// RefillFolder is FillFolder for a file that has those contents already. It also works on a full disk.
+func (d *Files) RefillFolder(dir string, f vfs.File, id kafka.TopicPartition) error {
+	return d.finishFolder(dir, f, d.Overwrite(f, [][]byte{seglog.EncodePartitionMetadata(id.Topic)}, 0))
+}
+
+// finishFolder closes partition.metadata, and makes it durable unless its write has failed with err.
+func (d *Files) finishFolder(dir string, f vfs.File, err error) error {
 	if err == nil {
 		err = d.Sync(f, PromiseFolderContents) // P1: the log's topic id
 	}

@@ -65,5 +65,5 @@ func (p *partition) syncMetadata() error {
 	if err != nil {
 		return err
 	}
-	return p.Disk.FillFolder(p.Path, f, p.id)
+	return p.Disk.RefillFolder(p.Path, f, p.id)
 }

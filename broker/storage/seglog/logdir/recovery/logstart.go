@@ -17,8 +17,11 @@ func (p *partition) takeCheckpointStart() {
 	}
 	first := slices.IndexFunc(p.files, func(f File) bool { return f.Size > 0 })
 	confirmed := len(p.hadEpoch) > 0 && p.hadEpoch[0].Offset == start
+	deletesNothing := first >= 0 && start <= p.files[first].Base
+	// A restore from a backup leaves neither marks nor epochs, and an empty log has no segment that shows its start.
+	isOnlySource := p.NoMarks && (len(p.hadEpoch) == 0 || first < 0)
 	switch {
-	case confirmed, first >= 0 && start <= p.files[first].Base, first < 0 && p.NoMarks:
+	case confirmed, deletesNothing, isOnlySource:
 		p.start = start
 		return
 	case p.NoMarks: // nothing else records that the earlier segments were deleted
