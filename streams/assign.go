@@ -35,8 +35,44 @@ func assign(members []member, tasks, stateful []string, copies int) (active, sta
 	if len(members) == 0 {
 		return active, standby, warmup
 	}
-	share, extra := len(tasks)/len(members), len(tasks)%len(members)
 	holder := map[string]string{}
+	distribute(members, stateful, active, holder) // first, or one member could get all state
+	distribute(members, tasks, active, holder)
+	for _, task := range stateful {
+		to := slices.IndexFunc(members, func(m member) bool { return m.id == holder[task] })
+		from := slices.IndexFunc(members, func(m member) bool { return slices.Contains(m.owned, task) })
+		if from < 0 {
+			from = slices.IndexFunc(members, func(m member) bool { return m.has(task) })
+		}
+		if from >= 0 && !members[to].has(task) {
+			m := holder[task]
+			active[m] = slices.DeleteFunc(active[m], func(t string) bool { return t == task })
+			holder[task] = members[from].id
+			active[members[from].id] = append(active[members[from].id], task)
+			standby[m], warmup[m] = append(standby[m], task), append(warmup[m], task)
+		}
+		n := 0
+		for _, warm := range []bool{true, false} {
+			for _, m := range byLoad(members, standby) {
+				if n < copies && holder[task] != m.id && !slices.Contains(standby[m.id], task) && slices.Contains(m.warm, task) == warm {
+					standby[m.id] = append(standby[m.id], task)
+					n++
+				}
+			}
+		}
+	}
+	return active, standby, warmup
+}
+
+// distribute adds the tasks without a holder to active, so that the members have equal shares of tasks. That list
+// must include the tasks that have a holder.
+func distribute(members []member, tasks []string, active map[string][]string, holder map[string]string) {
+	share, extra := len(tasks)/len(members), len(tasks)%len(members)
+	for _, m := range members {
+		if len(active[m.id]) > share {
+			extra--
+		}
+	}
 	give := func(m string, task string) bool {
 		switch n := len(active[m]); {
 		case holder[task] != "" || n > share || n == share && extra == 0:
@@ -57,38 +93,17 @@ func assign(members []member, tasks, stateful []string, copies int) (active, sta
 			}
 		}
 	}
-	least := func(load map[string][]string) []member {
-		return slices.SortedStableFunc(slices.Values(members), func(a, b member) int { return cmp.Compare(len(load[a.id]), len(load[b.id])) })
-	}
 	for _, task := range tasks {
-		for _, m := range least(active) {
+		for _, m := range byLoad(members, active) {
 			if give(m.id, task) {
 				break
 			}
 		}
 	}
-	for _, task := range stateful {
-		to := slices.IndexFunc(members, func(m member) bool { return m.id == holder[task] })
-		from := slices.IndexFunc(members, func(m member) bool { return slices.Contains(m.owned, task) })
-		if from < 0 {
-			from = slices.IndexFunc(members, func(m member) bool { return m.has(task) })
-		}
-		if from >= 0 && !members[to].has(task) {
-			m := holder[task]
-			active[m] = slices.DeleteFunc(active[m], func(t string) bool { return t == task })
-			holder[task] = members[from].id
-			active[members[from].id] = append(active[members[from].id], task)
-			standby[m], warmup[m] = append(standby[m], task), append(warmup[m], task)
-		}
-		n := 0
-		for _, warm := range []bool{true, false} {
-			for _, m := range least(standby) {
-				if n < copies && holder[task] != m.id && !slices.Contains(standby[m.id], task) && slices.Contains(m.warm, task) == warm {
-					standby[m.id] = append(standby[m.id], task)
-					n++
-				}
-			}
-		}
-	}
-	return active, standby, warmup
+}
+
+// byLoad returns the members in the order of their numbers of tasks.
+func byLoad(members []member, load map[string][]string) []member {
+	compare := func(a, b member) int { return cmp.Compare(len(load[a.id]), len(load[b.id])) }
+	return slices.SortedStableFunc(slices.Values(members), compare)
 }

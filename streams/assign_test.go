@@ -60,3 +60,12 @@ func TestAssign(t *testing.T) {
 		}
 	}
 }
+
+// An instance that joins must not get only the tasks of the last sub-topology, which often has all the state.
+func TestAssignDividesTheState(t *testing.T) {
+	tasks, stateful := []string{"0_0", "0_1", "1_0", "1_1"}, []string{"1_0", "1_1"}
+	active, _, _ := assign([]member{{id: "a", owned: tasks}, {id: "b", warm: stateful}}, tasks, stateful, 0)
+	if got := fmt.Sprint(active); got != "map[a:[1_0 0_0] b:[1_1 0_1]]" {
+		t.Errorf("the assignment is %s", got)
+	}
+}
