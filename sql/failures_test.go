@@ -26,7 +26,7 @@ func TestBlockedQueryStaysInError(t *testing.T) {
 
 func TestResultThatIsTooLargeForItsTopic(t *testing.T) {
 	c := newCluster(t)
-	s := c.start("ksql.logging.processing.stream.auto.create=true")
+	s := c.start(skipsBadRecords, "ksql.logging.processing.stream.auto.create=true")
 	s.run(clicks + `CREATE STREAM padded AS SELECT page, RPAD('', n, 'x') AS text FROM clicks;
 		CREATE STREAM kept WITH (DEAD_LETTER_TOPIC='rejected') AS SELECT page, RPAD('', n, 'x') AS text FROM clicks;
 		CREATE TABLE latest AS SELECT page, RPAD('', LATEST_BY_OFFSET(n), 'x') AS text FROM clicks GROUP BY page;`)

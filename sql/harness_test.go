@@ -25,6 +25,13 @@ const (
 	totals        = "CREATE TABLE totals AS SELECT page, SUM(n) AS total FROM clicks GROUP BY page;"
 )
 
+// Settings for a server, which select the behavior of ksqlDB outside strict mode.
+const (
+	ksqlDBRules     = "moldau.sql.rules=ksqldb"
+	skipsBadRecords = "moldau.sql.bad.records=skip"
+	trustsKeys      = "moldau.sql.repartition.sources=false"
+)
+
 type object = map[string]any
 
 // cluster is a Kafka cluster in memory, with a client.

@@ -16,7 +16,7 @@ func nest(pattern, innermost string, n int) string {
 
 // A short statement can double the size of a type or a value at each level.
 func TestStatementsThatExpand(t *testing.T) {
-	s := newCluster(t).start()
+	s := newCluster(t).start(ksqlDBRules)
 	s.run(clicks + "INSERT INTO clicks VALUES ('a', 1); CREATE TYPE t0 AS INT;")
 	var doubling, columns strings.Builder
 	for i := range 16 {
@@ -43,7 +43,7 @@ func TestStatementsThatExpand(t *testing.T) {
 
 // Each string is within its own limit of 16 MiB.
 func TestResultsOfManyLargeStrings(t *testing.T) {
-	s := newCluster(t).start()
+	s := newCluster(t).start(ksqlDBRules)
 	s.run(clicks + "INSERT INTO clicks VALUES ('a', 16000000);")
 	const large = "RPAD('', n, 'xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx')"
 	five := strings.Repeat(large+", ", 4) + large

@@ -101,8 +101,8 @@ func TestReplacedFilterOverATable(t *testing.T) {
 		for _, stored := range c.commands() {
 			formats = append(formats, fmt.Sprint(stored.Version, "/", stored.Rules))
 		}
-		if got := strings.Join(formats, " "); got != "1/0 2/3 1/0 1/0" {
-			t.Errorf("the commands have the formats and rules %s, unlike those of version 0.5.0", got)
+		if got := strings.Join(formats, " "); got != "1/0 3/4 1/0 1/0" {
+			t.Errorf("the commands have the formats and rules %s, unlike those of version 0.6.0", got)
 		}
 		must(t, s.Stop())
 		s = c.start()
@@ -150,7 +150,7 @@ JOIN (SELECT a.page AS page, COUNT(*) AS n FROM clicks a LEFT JOIN clicks b WITH
 
 func TestQueryWarnsItsCaller(t *testing.T) {
 	c := newCluster(t)
-	s := c.start("ksql.streams.auto.offset.reset=earliest")
+	s := c.start(ksqlDBRules, skipsBadRecords, "ksql.streams.auto.offset.reset=earliest")
 	s.run(clicks + totals)
 	for _, value := range []string{`{"n":`, `not JSON`, `{"n":0}`} {
 		c.write("clicks", "a", value)
@@ -183,7 +183,7 @@ func TestQueryWarnsItsCaller(t *testing.T) {
 
 func TestSourceGainsPartitions(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
+	s := c.start(trustsKeys)
 	s.run(clicks + totals + `CREATE TABLE by_n AS SELECT n, COUNT(*) AS c FROM clicks GROUP BY n;
 		CREATE SOURCE TABLE latest (page STRING PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='clicks', VALUE_FORMAT='JSON');`)
 	c.write("clicks", "a", `{"n":1}`)
@@ -209,7 +209,7 @@ func TestSourceGainsPartitions(t *testing.T) {
 
 func TestKeysFromAnotherPartitioner(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
+	s := c.start(trustsKeys)
 	s.run(clicks + totals + "CREATE TABLE pages (page STRING PRIMARY KEY, size INT) WITH (KAFKA_TOPIC='pages', VALUE_FORMAT='JSON', PARTITIONS=2);")
 	for _, page := range strings.Fields("a b c d e f") {
 		c.write("pages", page, `{"size":1}`)

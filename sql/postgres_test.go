@@ -109,7 +109,7 @@ func TestPostgresWithPsql(t *testing.T) {
 			t.Errorf("%s: %v", program, err)
 		}
 		contains(t, string(out), "public|totals|table|ann", "page|text||not null|", `"totals_pkey" PRIMARY KEY`, "d|numeric(6,2)|", "tags|text[]|", "stream on the topic clicks", "moldau|ann|UTF8",
-			`7|t|1.5|12.30|\x6869|2024-02-29|10:30:05|2024-02-29 10:30:05.25|{`, "CLICKS|clicks|KAFKA|JSON", "TOTAL|INTEGER|")
+			`7|t|1.5|12.30|\x6869|2024-02-29|10:30:05|2024-02-29 10:30:05.25|{`, "CLICKS|clicks|KAFKA|JSON", "TOTAL|BIGINT|")
 	}
 }
 

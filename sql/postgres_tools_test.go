@@ -15,7 +15,7 @@ func TestPostgresWithQueriesOfTools(t *testing.T) {
 		{"Grafana", "SELECT current_setting('server_version_num')::int/100, (SELECT extversion FROM pg_extension WHERE extname = 'timescaledb')", "[[1500 <nil>]]"},
 		{"Grafana", `SELECT quote_ident(table_name) AS "table" FROM information_schema.tables ORDER BY CASE WHEN ` + onPath + " THEN 0 ELSE 1 END, 1", "[[clicks] [kinds] [totals]]"},
 		{"Grafana", `SELECT quote_ident(column_name) AS "column", data_type FROM information_schema.columns WHERE CASE WHEN array_length(parse_ident('totals'), 1) = 2
-			THEN quote_ident(table_name) = (parse_ident('totals'))[2] ELSE quote_ident(table_name) = 'totals' AND ` + onPath + " END", "[[page text] [total integer]]"},
+			THEN quote_ident(table_name) = (parse_ident('totals'))[2] ELSE quote_ident(table_name) = 'totals' AND ` + onPath + " END", "[[page text] [total bigint]]"},
 		{"Grafana", `SELECT (floor(extract(epoch from seen)/60)*60)::bigint AS "time", avg(f) FROM kinds WHERE seen BETWEEN '2024-01-01T00:00:00Z' AND '2025-01-01T00:00:00Z' GROUP BY 1 ORDER BY 1`, "[[1709202600 1.5]]"},
 		{"Metabase", `WITH p AS (SELECT NULL AS role, t.name AS table, pg_catalog.has_table_privilege(current_user, '"' || t.name || '"', 'update') AS update,
 			has_any_column_privilege(current_user, t.name, 'select') AS select FROM (SELECT tablename AS name FROM pg_tables UNION SELECT viewname AS name FROM pg_views) t)
@@ -27,7 +27,7 @@ func TestPostgresWithQueriesOfTools(t *testing.T) {
 			COL_DESCRIPTION(CAST(CAST(FORMAT('%I.%I', CAST(c.table_schema AS text), c.table_name) AS regclass) AS oid), c.ordinal_position), NULL
 			FROM information_schema.columns c LEFT JOIN information_schema.key_column_usage k ON c.table_name = k.table_name AND c.column_name = k.column_name WHERE c.table_name = 'totals'
 			UNION ALL SELECT a.attname, 'x', FALSE, a.attnum - 1, COL_DESCRIPTION(r.oid, a.attnum), NULL FROM pg_class r JOIN pg_attribute a ON a.attrelid = r.oid WHERE r.relkind = 'm' ORDER BY name`,
-			"[[page text true 0 <nil> <nil>] [total int4 false 1 <nil> <nil>]]"},
+			"[[page text true 0 <nil> <nil>] [total int8 false 1 <nil> <nil>]]"},
 		{"Metabase", "SELECT a.attname FROM pg_constraint c JOIN pg_attribute a ON c.conrelid = a.attrelid WHERE c.contype <> 'f'::char AND a.attnum = ANY(c.conkey)", "[[page]]"},
 		{"Metabase", `SELECT TRIM(BOTH '"' FROM pg_get_indexdef(t.id, t.pos, FALSE)) FROM (SELECT indexrelid AS id, (information_schema._pg_expandarray(indkey)).n AS pos FROM pg_index) t`, "[[page]]"},
 		{"Metabase", `SELECT TRUE AS "_" FROM "public"."totals" WHERE 1 <> 1 LIMIT 0`, "[]"},

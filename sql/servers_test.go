@@ -67,7 +67,7 @@ func TestConcurrentChanges(t *testing.T) {
 		}
 	}
 
-	c.write("_moldau-sql-default__commands", "new", `{"version":3,"number":40,"requiredVersion":"7.1.0"}`)
+	c.write("_moldau-sql-default__commands", "new", `{"version":4,"number":40,"requiredVersion":"7.1.0"}`)
 	servers[0].rejects("CREATE TYPE another AS INT;", "newer release: start moldau 7.1.0 or later")
 	status, text := servers[0].get("/info")
 	if contains(t, text, "DEGRADED"); status != http.StatusOK {
@@ -109,10 +109,16 @@ func TestImport(t *testing.T) {
 		return kgo.NewClient(append(opts, kgo.SeedBrokers(c.brokers...))...)
 	}, "default_")
 	must(t, err)
+	summary, _, _ := strings.Cut(script, "\n\n")
+	contains(t, summary, "CTAS_TOTALS_5: SUM of no values is 0")
+	lacks(t, summary, "CSAS_BIG_3")
+	lacks(t, summary, "CTAS_SUMS_9")
+	c.write("clicks", "a", "not JSON")
+	c.write("clicks", "b", "{}")
 	s := c.start()
 	s.run(script+"DESCRIBE sums;", `"writeQueries":[]`)
 	s.awaitRows("SELECT * FROM big;", `["a",2]`)
-	s.awaitRows("SELECT * FROM totals;", `["a",3]`)
+	s.awaitRows("SELECT * FROM totals;", `["a",3] ["b",0]`)
 	if ends, err := adm.ListEndOffsets(t.Context(), topic); err != nil || ends[topic][0].Offset != 8 {
 		t.Errorf("ksqlDB's command topic changed: %v, %v", ends, err)
 	}

@@ -49,7 +49,7 @@ func TestDeletedRecordsAreCounted(t *testing.T) {
 
 func TestKeyInTwoPartitionsOfATable(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
+	s := c.start(trustsKeys)
 	s.run("CREATE TABLE pages (page STRING PRIMARY KEY, size INT) WITH (KAFKA_TOPIC='pages', VALUE_FORMAT='JSON', PARTITIONS=2);")
 	for _, page := range strings.Fields("a b c d e f") {
 		c.writeTo("pages", 1, page, `{"size":1}`)
@@ -69,7 +69,7 @@ func TestKeyInTwoPartitionsOfATable(t *testing.T) {
 
 func TestEqualKeysWithDifferentBytes(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
+	s := c.start(trustsKeys)
 	const counts = " AS SELECT a, b, COUNT(*) AS n FROM pairs GROUP BY a, b;"
 	s.run("CREATE STREAM pairs (a INT KEY, b INT KEY, v INT) WITH (KAFKA_TOPIC='pairs', FORMAT='JSON', PARTITIONS=4); CREATE TABLE whole" + counts)
 	s.run("SET 'moldau.sql.repartition.varying.keys'='false'; CREATE TABLE split" + counts)
@@ -105,7 +105,7 @@ func TestEqualKeysWithDifferentSchemaIDs(t *testing.T) {
 
 func TestEveryServerFindsMisplacedKeys(t *testing.T) {
 	c := newCluster(t)
-	servers := []server{c.start(), c.start()}
+	servers := []server{c.start(trustsKeys), c.start(trustsKeys)}
 	servers[0].run(clicks + totals)
 	for _, s := range servers {
 		await(t, "one task", func() (string, bool) {
@@ -146,7 +146,7 @@ func TestUndeclaredTopicKeepsValues(t *testing.T) {
 
 func TestDoubleThatOverflows(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
+	s := c.start(ksqlDBRules)
 	s.run("CREATE STREAM large (d DOUBLE) WITH (KAFKA_TOPIC='large', VALUE_FORMAT='JSON', PARTITIONS=1);")
 	c.write("large", "", `{"d":1e308}`)
 	c.write("large", "", `{"d":1e308}`)

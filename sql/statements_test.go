@@ -20,22 +20,23 @@ import (
 
 func TestLifeOfAQuery(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
+	s := c.start(trustsKeys) // no internal topic adds to the processed records
 	s.run(clicks+"INSERT INTO clicks VALUES ('old', 100);"+totals, "stream/`CLICKS`/create", `"queryId":"CTAS_TOTALS_1"`, `"commandSequenceNumber":1`)
 	s.run("INSERT INTO clicks VALUES ('a', 1); INSERT INTO clicks VALUES ('b', 2); INSERT INTO clicks VALUES ('a', 3);")
-	s.awaitRows("SELECT * FROM totals;", `["a",4] ["b",2]`) // a query starts at the end of a stream
+	s.awaitRows("SELECT * FROM totals;", `["a",4] ["b",2] ["old",100]`) // a query starts at the first record
 	s.awaitRows("SELECT total * 2 FROM totals WHERE page IN ('b', 'none');", `[4]`)
 	s.run("SHOW STREAMS; SHOW TABLES; SHOW QUERIES; SHOW TOPICS EXTENDED; DESCRIBE totals EXTENDED; EXPLAIN CTAS_TOTALS_1; EXPLAIN SELECT n FROM clicks EMIT CHANGES;",
-		`"name":"CLICKS","topic":"clicks"`, `"state":"RUNNING"`, `"consumerGroupCount":1`, `"type":"KEY"`, `"consumerOffset":`, `"processedRecords":3`, `"queryType":"PUSH"`)
+		`"name":"CLICKS","topic":"clicks"`, `"state":"RUNNING"`, `"consumerGroupCount":1`, `"type":"KEY"`,
+		`"consumerOffset":`, `"processedRecords":4`, `"queryType":"PUSH"`)
 	s.rejects("DROP STREAM clicks;", `"reason":"in use"`)
 
 	s.run("PAUSE CTAS_TOTALS_1; SHOW QUERIES;", `"state":"PAUSED"`)
 	must(t, s.Stop())
 	s = c.start() // replays the command topic and restores the state
 	s.run("INSERT INTO clicks VALUES ('a', 10); INSERT INTO clicks VALUES ('c', 1); SHOW QUERIES;", `"state":"PAUSED"`)
-	s.awaitRows("SELECT * FROM totals;", `["a",4] ["b",2]`)
+	s.awaitRows("SELECT * FROM totals;", `["a",4] ["b",2] ["old",100]`)
 	s.run("CREATE OR REPLACE TABLE totals AS SELECT page, SUM(n) AS total FROM clicks WHERE n > 1 GROUP BY page; RESUME ALL;")
-	s.awaitRows("SELECT * FROM totals;", `["a",14] ["b",2]`)
+	s.awaitRows("SELECT * FROM totals;", `["a",14] ["b",2] ["old",100]`)
 
 	s.run("DROP TABLE totals DELETE TOPIC; DROP TABLE IF EXISTS totals;", `"@type":"warning_entity"`)
 	await(t, "no topic of the query", func() (string, bool) {
@@ -102,7 +103,8 @@ func TestSecuritySettingsOfKsqlDB(t *testing.T) {
 func TestBadRecordsAndFailedQueries(t *testing.T) {
 	c := newCluster(t)
 	s := c.start("ksql.logging.processing.stream.auto.create=true", "ksql.query.retry.backoff.initial.ms=10", "ksql.query.retry.backoff.max.ms=50")
-	s.run(clicks + totals + "CREATE STREAM lost (n INT) WITH (KAFKA_TOPIC='lost', VALUE_FORMAT='JSON', PARTITIONS=1);" +
+	s.run("SET 'moldau.sql.bad.records'='skip'; SET 'auto.offset.reset'='latest';" + clicks + totals +
+		"CREATE STREAM lost (n INT) WITH (KAFKA_TOPIC='lost', VALUE_FORMAT='JSON', PARTITIONS=1);" +
 		"INSERT INTO lost VALUES (6); CREATE STREAM copy AS SELECT * FROM lost;")
 	must(t, s.Stop())
 	_, err := kadm.NewClient(c.Client).DeleteTopic(t.Context(), "lost")

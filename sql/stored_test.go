@@ -47,6 +47,8 @@ func (c *cluster) storeQuery(rules int, kind, name, definition string, settings 
 		Version: 1, Number: int64(len(earlier)), Rules: rules, Settings: earlier[0].Settings,
 		Statement: fmt.Sprintf("CREATE %s %s%s", kind, name, definition),
 	}
+	delete(stored.Settings, "moldau.sql.bad.records")
+	stored.Settings["moldau.sql.repartition.sources"] = "false"
 	for _, text := range settings {
 		name, value, _ := strings.Cut(text, "=")
 		stored.Settings[name] = value

@@ -17,7 +17,7 @@ import (
 
 func TestMediaTypes(t *testing.T) {
 	c := newCluster(t)
-	s := c.start("ksql.streams.auto.offset.reset=earliest", "ksql.streams.cache.max.bytes.buffering=0")
+	s := c.start(skipsBadRecords, "ksql.streams.auto.offset.reset=earliest", "ksql.streams.cache.max.bytes.buffering=0")
 	s.run("CREATE STREAM typed (d DECIMAL(4,2), f DOUBLE, b BYTES, day DATE, at TIMESTAMP, m MAP<STRING, ARRAY<STRUCT<s STRING>>>) WITH (KAFKA_TOPIC='typed', VALUE_FORMAT='JSON', PARTITIONS=1);" +
 		`INSERT INTO typed VALUES (1.5, 2e0, TO_BYTES('!', 'utf8'), '2024-02-29', '2024-02-29T01:02:03.004', MAP('k' := ARRAY[STRUCT(s := '"` + "\n" + `')]));` +
 		"CREATE TABLE users (id INT PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='users', VALUE_FORMAT='JSON', PARTITIONS=1);")

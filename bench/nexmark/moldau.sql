@@ -27,7 +27,7 @@ SELECT * FROM (
 );
 
 -- q4 table
-SELECT category, CAST(AVG(winning) AS BIGINT) AS average FROM (
+SELECT category, CAST(FLOOR(AVG(winning)) AS BIGINT) AS average FROM (
   SELECT MAX(b.price) AS winning, a.category FROM auction a JOIN bid b WITHIN 1 DAY ON a.id = b.auction
   WHERE b.dateTime BETWEEN a.dateTime AND a.expires GROUP BY a.id, a.category
 ) q GROUP BY category;
@@ -127,7 +127,7 @@ SELECT auction, FORMAT_TIMESTAMP(FROM_UNIXTIME(dateTime), 'yyyy-MM-dd') AS bid_d
   COUNT(*) FILTER (WHERE price < 10000) AS rank1_bids,
   COUNT(*) FILTER (WHERE price >= 10000 AND price < 1000000) AS rank2_bids,
   COUNT(*) FILTER (WHERE price >= 1000000) AS rank3_bids,
-  MIN(price) AS min_price, MAX(price) AS max_price, CAST(AVG(price) AS BIGINT) AS avg_price, SUM(price) AS sum_price
+  MIN(price) AS min_price, MAX(price) AS max_price, CAST(FLOOR(AVG(price)) AS BIGINT) AS avg_price, SUM(price) AS sum_price
 FROM bid GROUP BY auction, FORMAT_TIMESTAMP(FROM_UNIXTIME(dateTime), 'yyyy-MM-dd');
 
 -- q18 table

@@ -14,7 +14,8 @@ CREATE STREAM payments (method STRING, cents BIGINT, paid_ms BIGINT) WITH (KAFKA
 CREATE TABLE named_orders WITH (KAFKA_TOPIC = 'report.orders') AS
 	SELECT o.id, AS_VALUE(o.id) AS ~order_id~, item AS ~item~, name AS ~name~ FROM orders o JOIN customers c ON o.customer = c.id;
 CREATE TABLE revenue WITH (KAFKA_TOPIC = 'report.revenue') AS
-	SELECT method, AS_VALUE(method) AS ~channel~, WINDOWSTART AS ~start_ms~, COUNT(*) AS ~payments~, SUM(cents) AS ~total~
+	SELECT method, AS_VALUE(method) AS ~channel~, WINDOWSTART AS ~start_ms~, COUNT(*) AS ~payments~,
+		CAST(SUM(cents) AS BIGINT) AS ~total~
 	FROM payments WINDOW TUMBLING (SIZE 30 SECONDS) GROUP BY method;`
 
 // startPipeline starts the services, the connectors, the queries, the queue's worker and the mirror.

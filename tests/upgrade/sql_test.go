@@ -13,7 +13,7 @@ import (
 const aggregates = `SET 'auto.offset.reset' = 'earliest';
 CREATE STREAM sales (item STRING KEY, n INT) WITH (KAFKA_TOPIC = 'sales', VALUE_FORMAT = 'AVRO', PARTITIONS = 1);
 CREATE TABLE sold WITH (KAFKA_TOPIC = 'sold', VALUE_FORMAT = 'DELIMITED') AS
-  SELECT item, COUNT(*) AS sales, SUM(n) AS total, AVG(n) AS mean FROM sales GROUP BY item;
+  SELECT item, COUNT(*) AS sales, SUM(n) AS total, CAST(AVG(n) AS DOUBLE) AS mean FROM sales GROUP BY item;
 CREATE STREAM notes (id STRING KEY, body STRING) WITH (KAFKA_TOPIC = 'notes', VALUE_FORMAT = 'KAFKA', PARTITIONS = 1);
 CREATE TABLE drafts WITH (KAFKA_TOPIC = 'drafts', VALUE_FORMAT = 'DELIMITED') AS
   SELECT id, COUNT(*) AS edits, LEN(EARLIEST_BY_OFFSET(body)) AS first_length FROM notes GROUP BY id;

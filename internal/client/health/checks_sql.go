@@ -9,7 +9,7 @@ func sqlChecks() []check {
 		{
 			id: "query-failed", severity: Broken, alerts: "MoldauSQLQueryFailed", page: "sql", manual: "run-sql.md#find-out-why-a-query-fails",
 			when:   "A persistent query has failed and has not recovered.",
-			remedy: "Fix the errors that the command shows. The query then continues.",
+			remedy: "The command shows the error, and how the query can continue.",
 			metric: "moldau_sql_query_failed",
 			each:   onQuery("Query %s has failed."),
 		},
@@ -26,6 +26,23 @@ func sqlChecks() []check {
 			remedy: "Correct the producer or the query. The command shows the errors.",
 			metric: "moldau_sql_query_processing_errors_total",
 			each:   onQuery("Query %s could not process some records."),
+		},
+		{
+			id: "query-late", severity: Warning, page: "sql", manual: "run-sql.md#find-out-why-a-query-fails",
+			when: "A query has recently received records after their windows had closed.",
+			remedy: "Correct the producer's clock or delay, or lengthen the grace period. " +
+				"A dead letter topic keeps late records. The command shows the last ones.",
+			metric: "moldau_sql_query_late_records_total",
+			each:   onQuery("Query %s has received late records, which are missing from its results."),
+		},
+		{
+			id: "query-nonstandard", severity: Risk, page: "sql",
+			manual: "run-sql.md#move-a-query-to-the-standard-rules",
+			when:   "The results of a persistent query can differ from those of the standard rules.",
+			remedy: "The command shows the differences, " +
+				"and the statements that replace the query without repeating its output.",
+			metric: "moldau_sql_query_nonstandard",
+			each:   onQuery("The results of query %s can differ from those of standard SQL."),
 		},
 		{
 			id: "query-behind", severity: Warning, alerts: "MoldauSQLQueryLag", page: "sql", manual: "run-sql.md#run-several-servers",

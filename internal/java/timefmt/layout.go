@@ -26,9 +26,12 @@ type Layout struct {
 	pattern string
 	items   []item
 	zones   *sync.Map // the zones that parsed texts have named
+	exact   bool      // see CompileExact
 }
 
-func newLayout(pattern string, items []item) Layout { return Layout{pattern, items, new(sync.Map)} }
+func newLayout(pattern string, items []item) Layout {
+	return Layout{pattern: pattern, items: items, zones: new(sync.Map)}
+}
 
 // The letters of the fields that only SimpleDateFormat has. It calls them u and S.
 const (

@@ -67,10 +67,32 @@ func (l *Layout) parse(text string, f *fields) (time.Time, error) {
 	if err := l.scan(text, f); err != nil {
 		return time.Time{}, err
 	}
-	if err := f.validate(); err != nil {
-		return time.Time{}, fmt.Errorf("invalid time %.100q: %w", text, err)
+	if err := l.check(text, f); err != nil {
+		return time.Time{}, err
 	}
 	return f.local(), nil
+}
+
+// CompileExact is like Compile, but the layout rejects a date that does not exist. Java would choose the last day of
+// the month, or carry the excess over.
+func CompileExact(pattern string) (*Layout, error) {
+	l, err := Compile(pattern)
+	if err == nil {
+		l.exact = true
+	}
+	return l, err
+}
+
+// check returns an error if a field of a text is out of range.
+func (l *Layout) check(text string, f *fields) error {
+	err := f.validate()
+	if err == nil && l.exact && f.has('d') && f.date().Day() != f.get('d', 1) {
+		err = errors.New("the month does not have that day")
+	}
+	if err != nil {
+		return fmt.Errorf("invalid time %.100q: %w", text, err)
+	}
+	return nil
 }
 
 var ranges = [...]struct {

@@ -107,6 +107,11 @@ func (l *Layout) parseLeniently(text string) (time.Time, error) {
 	if max(f.year(), -f.year()) > maxYear {
 		return time.Time{}, fmt.Errorf("the year of %.100q is out of range", text)
 	}
+	if l.exact {
+		if err := l.check(text, &f); err != nil {
+			return time.Time{}, err
+		}
+	}
 	local := f.local()
 	if f.shortYear != 0 && f.get(f.shortYear, 0) == centuryStart().Year() && local.Before(centuryStart()) {
 		f.values[f.shortYear-'A'] += 100

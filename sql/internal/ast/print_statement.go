@@ -300,6 +300,7 @@ func (p *printer) command(s Statement) {
 		p.put(s.Action.String(), " ")
 		p.putIf(s.All, "ALL")
 		p.putIf(!s.All, QuoteName(s.QueryID))
+		p.properties(s.With)
 	case *Set:
 		p.put("SET ", QuoteString(s.Name), "=", QuoteString(s.Value))
 	case *Unset:

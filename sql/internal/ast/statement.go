@@ -238,6 +238,7 @@ type ControlQuery struct {
 	Action  Action
 	All     bool
 	QueryID string
+	With    []Property // only for Resume
 }
 
 // Set is SET 'name' = 'value'.

@@ -47,6 +47,8 @@ type step struct {
 	stmt   ast.Statement
 	object string // the source or type that the statement defines or writes
 	query  string // the ID of its running query, or ""
+	// differences says why the results of the query can differ from those of the standard rules.
+	differences []string
 }
 
 // Import reads a ksqlDB command topic to its end, and returns a script that recreates the streams,
@@ -96,7 +98,9 @@ func script(values [][]byte, groupPrefix string) (string, error) {
 		}
 		steps = fold(steps, s)
 	}
+	noteDifferences(steps)
 	var b strings.Builder
+	b.WriteString(summary(steps))
 	for _, s := range steps {
 		s.write(&b, groupPrefix)
 	}
@@ -153,15 +157,21 @@ func (s *step) mentions(source string) bool {
 	return strings.Contains(strings.ToUpper(s.Statement), strings.ToUpper(source))
 }
 
-// write appends a step to the script, with the settings that it needs.
-func (s *step) write(b *strings.Builder, groupPrefix string) {
-	text := strings.TrimRight(s.Statement, "; \t\r\n") + ";"
+// settings returns the properties of a step that have an effect.
+func (s *step) settings() setting.Values {
 	settings := setting.Values{}
 	for name, value := range s.StreamsProperties { //det:ok builds a map
 		if effective, _ := setting.Check(nil, name, fmt.Sprint(value)); effective {
 			settings[setting.Canonical(name)] = fmt.Sprint(value)
 		}
 	}
+	return settings
+}
+
+// write appends a step to the script, with the settings that it needs.
+func (s *step) write(b *strings.Builder, groupPrefix string) {
+	text := strings.TrimRight(s.Statement, "; \t\r\n") + ";"
+	settings := s.settings()
 	if source, ok := s.stmt.(*ast.CreateSource); ok && removeInferredColumns(source) {
 		text = strings.TrimRight(ast.Format(source), ";") + ";"
 	}
@@ -177,6 +187,12 @@ func (s *step) write(b *strings.Builder, groupPrefix string) {
 	case derived || inserts:
 		b.WriteString("-- This query continues where ksqlDB stopped.\n")
 		settings[setting.StartGroup] = groupPrefix + "query_" + s.query
+	}
+	if s.query != "" { // a query that continues must keep its results and its column types
+		settings[setting.BadRecords] = setting.Skip
+		if derived || inserts {
+			settings[setting.Rules] = setting.KsqlDBRules
+		}
 	}
 	names := slices.Sorted(maps.Keys(settings))
 	for _, name := range names {

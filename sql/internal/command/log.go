@@ -33,6 +33,8 @@ const (
 	// format05 has the same fields. It stops the servers that would ignore Rules05, and would then
 	// write another state to the topics of the query.
 	format05 = 2
+	// format06 stops the servers that would ignore Rules06.
+	format06 = 3
 )
 
 // recordBytesMax is the maximum size of a command. A command can hold a WebAssembly module.
@@ -53,6 +55,9 @@ type Command struct {
 	User     string            `json:"user,omitempty"`
 	// Rules is the version of the rules by which a new query keeps its state and its time.
 	Rules int `json:"rules,omitempty"`
+	// Extended, if it is set, applies instead of Statement. It is a RESUME statement with properties, which version
+	// 0.5.0 cannot parse. That version applies Statement, and skips bad records in any case.
+	Extended string `json:"extended,omitempty"`
 	// RequiredVersion is the first version of Moldau that can apply a command of a later format.
 	RequiredVersion string `json:"requiredVersion,omitempty"`
 }
@@ -66,8 +71,10 @@ const (
 	Rules04 = 2
 	// Rules05 adds plan.Revision05 and exec.Rules.Batches.
 	Rules05 = 3
-	// NewestRules is the value for new queries.
-	NewestRules = Rules05
+	// Rules06 adds plan.Revision06. It also marks a command that gives a running query a dead letter topic.
+	Rules06 = 4
+	// NewestRules is the value for new queries, once the cluster's level allows it.
+	NewestRules = Rules06
 )
 
 // ErrFenced reports that another command took the number first. The command has no effect.
@@ -86,7 +93,7 @@ func (s *sequence) step(value []byte, apply func(Command) error) bool {
 		return false
 	}
 	err := fmt.Errorf("its format %d requires a newer release", c.Version)
-	if c.Version == format03 || c.Version == format05 {
+	if c.Version >= format03 && c.Version <= format06 {
 		err = apply(c)
 	} else if c.RequiredVersion != "" {
 		err = fmt.Errorf("%w: start moldau %s or later", err, c.RequiredVersion)
@@ -179,10 +186,15 @@ func (l *Log) Load(ctx context.Context) error { return l.reader.Load(ctx) }
 // Append writes a command and returns when this server has applied it. After an error other than
 // ErrFenced, the command may still take effect.
 func (l *Log) Append(ctx context.Context, c Command) error {
-	c.Version = format03
-	if c.Rules >= Rules05 {
+	switch {
+	case c.Rules >= Rules06:
+		c.Version = format06
+		c.RequiredVersion = clusterlevel.RequiredVersion(clusterlevel.Version06)
+	case c.Rules == Rules05:
 		c.Version = format05
 		c.RequiredVersion = clusterlevel.RequiredVersion(clusterlevel.Version05)
+	default:
+		c.Version = format03
 	}
 	value, err := json.Marshal(c)
 	if err != nil {

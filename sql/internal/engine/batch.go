@@ -94,14 +94,14 @@ func parseBatch(stmt Statement, at ast.Pos, failure error) (Statement, error) {
 }
 
 // Query plans a SELECT statement, and checks that the caller may read its sources. Package pgquery runs a
-// query that ends if the session has the standard rules, or if streaming SQL cannot express the query.
+// query that ends if the session prefers PostgreSQL's syntax, or if streaming SQL cannot express the query.
 // If the text of the statement starts with EXPLAIN, the query must not be run.
 func (s *Session) Query(ctx context.Context, stmt Statement) (*Query, error) {
 	node, ok := stmt.AST.(*ast.Query)
 	if !ok || node.Emit != ast.EmitNone || s.settings().Bool(setting.Strict) {
 		return s.StreamingQuery(ctx, stmt)
 	}
-	if s.Standard() && !s.IsStreaming(tokensOf(stmt.Text)) {
+	if s.PrefersPostgres() && !s.IsStreaming(tokensOf(stmt.Text)) {
 		q, err := s.batchQuery(ctx, stmt.Text)
 		if FallsBack(err) {
 			if streaming, other := s.StreamingQuery(ctx, stmt); other == nil {

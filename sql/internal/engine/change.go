@@ -45,7 +45,7 @@ func (s *Session) change(ctx context.Context, stmt Statement) (entity.Entity, er
 }
 
 func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, status entity.CurrentStatus, err error) {
-	e, settings := s.e, s.settings().OfStatements()
+	e := s.e
 	select {
 	case e.changing <- struct{}{}:
 		defer func() { <-e.changing }()
@@ -56,13 +56,18 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 		return c, status, errorf(Unavailable, "cannot read the command topic: %w", err)
 	}
 	st := e.state.Load()
-	if err := s.chooseRules(st, stmt.AST, settings); err != nil {
+	settings, err := s.storedSettings(st, stmt.AST)
+	if err != nil {
 		return c, status, err
 	}
-	c, err = st.plan(settings, world{ctx, e}, command.NewestRules, stmt)
+	newest, err := e.newestRules(ctx)
+	if err != nil {
+		return c, status, err
+	}
+	c, err = st.plan(settings, world{ctx, e}, newest, stmt)
 	if err != nil || c.NoOp {
 		return c, status, e.conceal(ctx, st, err, func(st *state) error {
-			_, err := st.plan(settings, world{ctx, e}, command.NewestRules, stmt)
+			_, err := st.plan(settings, world{ctx, e}, newest, stmt)
 			return err
 		})
 	}
@@ -74,11 +79,14 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	if cmd.Facts, err = json.Marshal(c.Facts); err != nil {
 		return c, status, err
 	}
+	if err := storeResume(&cmd, c, stmt, newest); err != nil {
+		return c, status, err
+	}
 	var warnings []string
 	if c.Query != nil {
 		running := st.queries[c.Query.ID]
 		if running == nil { // a query that is replaced keeps its rules and its revision
-			cmd.Rules = command.NewestRules
+			cmd.Rules = newest
 		}
 		warnings, err = checkQuery(c.Query, running, settings)
 		if err != nil {
@@ -111,6 +119,26 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 		}
 	}
 	return c, status, nil
+}
+
+// storeResume completes the command of a RESUME statement with properties. newest is the result of newestRules.
+func storeResume(cmd *command.Command, c change, stmt Statement, newest int) error {
+	resume, ok := stmt.AST.(*ast.ControlQuery)
+	if !ok || len(resume.With) == 0 {
+		return nil
+	}
+	if c.SetsDeadLetters { // version 0.5.0 would skip the records instead
+		if newest < command.Rules06 {
+			return sqlerr.New(sqlerr.Unsupported, resume, "RESUME with DEAD_LETTER_TOPIC needs cluster level 5").
+				Suggest("add the property with CREATE OR REPLACE, or run moldau cluster finalize")
+		}
+		cmd.Rules = command.Rules06
+	}
+	plain := *resume
+	plain.With = nil
+	cmd.Statement = ast.Format(&plain)
+	cmd.Extended = stmt.Text
+	return nil
 }
 
 // authorizeDefinition checks the statements on functions and types. It precedes planning, because
@@ -185,6 +213,11 @@ func (e *Engine) provide(ctx context.Context, st *state, c change, settings sett
 	if limit := e.settings.Number(setting.PersistentMax); isNew && int64(len(st.queries)) >= limit {
 		return nil, sqlerr.New(sqlerr.TooLarge, nil, "there are already %d persistent queries (%s)", limit, setting.PersistentMax).Suggest("terminate a query")
 	}
+	if isNew {
+		if err := e.checkStart(ctx, c, settings); err != nil {
+			return nil, err
+		}
+	}
 	if c.Query != nil {
 		if topology, err = exec.Persistent(c.Query, env); err != nil {
 			return nil, err
@@ -212,11 +245,7 @@ func (e *Engine) provide(ctx context.Context, st *state, c change, settings sett
 	if !isNew {
 		return nil, nil
 	}
-	if group := settings[setting.StartGroup]; group != "" {
-		return e.groupOffsets(ctx, group, topicsOf(c.Query.Sources))
-	}
-	latest := startsLatest(settings, topology)
-	return e.endOffsets(ctx, slices.DeleteFunc(topicsOf(c.Query.Sources), func(topic string) bool { return c.Query.Sink == nil || !latest(topic) }))
+	return e.startOffsets(ctx, c.Query, settings, topology)
 }
 
 // deleteTopic deletes the topic and the schemas of a dropped source, once its query has stopped here.

@@ -112,7 +112,7 @@ func (e *Engine) describePersistent(ctx context.Context, st *state, q *catalog.Q
 	d := describePlan(deployed.plan, q.Statement)
 	d.ID, d.Group, d.State = q.ID, deployed.app, "RUNNING"
 	d.DeadLetters = deployed.plan.DeadLetters
-	d.ExecutionPlan += describeRules(deployed.plan, deployed.rules)
+	d.ExecutionPlan += describeRules(deployed.plan, deployed.rules) + e.describeDifferences(ctx, st, q)
 	for _, name := range deployed.overrides {
 		d.Overrides[name] = deployed.settings[name]
 	}

@@ -14,7 +14,8 @@ type collector struct {
 }
 
 type queryStatus struct {
-	state string
+	state       string
+	nonstandard bool
 	entity.Stats
 }
 
@@ -51,6 +52,8 @@ func newCollector(e *Engine) *collector {
 	}, perQuery: []metric[queryStatus]{
 		{desc("query_failed", "1 if the query has failed and has not recovered yet.", "query"), gauge, func(q queryStatus) int64 { return one(q.state == "ERROR") }},
 		{desc("query_paused", "1 if the query is paused.", "query"), gauge, func(q queryStatus) int64 { return one(q.state == "PAUSED") }},
+		{desc("query_nonstandard", "1 if the query's results can differ from those of the standard rules.", "query"),
+			gauge, func(q queryStatus) int64 { return one(q.nonstandard) }},
 		{desc("query_lag_records", "Input records that are not yet committed, as of the query's last fetch.", "query"), gauge, func(q queryStatus) int64 { return q.Lag }},
 		{desc("query_processed_records_total", "Records processed, including those of repartition topics.", "query"), counter, func(q queryStatus) int64 { return q.Processed }},
 		{desc("query_late_records_total", "Records that arrived after their windows had closed.", "query"), counter, func(q queryStatus) int64 { return q.Late }},
@@ -73,7 +76,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(m.desc, m.kind, float64(m.value(c.e)))
 	}
 	for _, r := range c.e.liveRunners() {
-		var q queryStatus
+		q := queryStatus{nonstandard: len(r.plan.Differences) > 0}
 		q.state, q.Stats, _ = r.status()
 		for _, m := range c.perQuery {
 			if sample, err := prometheus.NewConstMetric(m.desc, m.kind, float64(m.value(q)), r.id); err == nil { // a label must be valid UTF-8

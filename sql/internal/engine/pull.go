@@ -256,6 +256,10 @@ func (e *Engine) ServePull(ctx context.Context, req PullRequest, sink Sink) erro
 		return err
 	}
 	s := e.NewSession()
+	// The sender names only the standard rules, because they are not the default of version 0.5.0. It has checked
+	// whether the caller may choose them.
+	s.overrides[setting.Rules] = rulesName(req.Settings)
+	delete(req.Settings, setting.Rules)
 	for name, value := range req.Settings { //det:ok entries are independent
 		if err := s.Set(name, value); err != nil {
 			return err

@@ -77,8 +77,11 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	}
 	e := s.e
 	q := &Query{e: e, text: stmt.Text, settings: s.settings(), overrides: setting.Values{}.With(s.overrides)}
-	if q.settings.Standard() { // other servers do not know the default of the session
-		q.overrides = q.overrides.With(setting.Values{setting.Rules: setting.StandardRules})
+	delete(q.overrides, setting.BadRecords) // no lookup depends on these two, which version 0.5.0 would reject
+	delete(q.overrides, setting.StreamStart)
+	delete(q.overrides, setting.Rules)
+	if q.settings.Standard() { // see ServePull
+		q.overrides[setting.Rules] = setting.StandardRules
 	}
 	var err error
 	if q.plan, err = withState(ctx, e, func(st *state) (*plan.Query, error) {
@@ -145,7 +148,10 @@ func (q *Query) topics() []string {
 // isScalable reports whether ksqlDB would run the query as a scalable push query. Such a query
 // filters and projects the new results of one persistent query.
 func (q *Query) isScalable() bool {
-	if q.plan.Mode != plan.Push || !q.settings.Bool(setting.PushV2) || strings.EqualFold(q.settings[setting.OffsetReset], "earliest") || len(q.plan.Sources) != 1 {
+	if q.plan.Mode != plan.Push || !q.settings.Bool(setting.PushV2) || len(q.plan.Sources) != 1 {
+		return false
+	}
+	if strings.EqualFold(streamStart(q.settings), "earliest") {
 		return false
 	}
 	simple := true
@@ -248,7 +254,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	if q.scalable {
 		cfg.Latest = func(string) bool { return true }
 	} else if !cfg.ToEnd {
-		cfg.Latest = startsLatest(q.settings, t)
+		cfg.Latest = startsLatest(q.settings, t, true)
 	}
 	for again := true; again && err == nil && ctx.Err() == nil; cfg.Started = nil {
 		if err = streams.RunTransient(ctx, t.Topology, cfg); err == nil {
@@ -261,7 +267,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return sqlerr.New(sqlerr.Topic, nil, "one of the topics %q does not exist", q.topics())
 	}
-	return exec.Plain(err)
+	return t.Explain(err)
 }
 
 // transient is a running query or PRINT statement that belongs to one request.

@@ -1,11 +1,14 @@
 package engine
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/command"
@@ -31,10 +34,26 @@ func rulesOf(version int, settings setting.Values) exec.Rules {
 
 // revisionOf returns the revision of the planner for a value of command.Command.Rules.
 func revisionOf(version int) plan.Revision {
-	if version >= command.Rules05 {
+	switch {
+	case version >= command.Rules06:
+		return plan.Revision06
+	case version == command.Rules05:
 		return plan.Revision05
 	}
 	return plan.Revision04
+}
+
+// newestRules returns the value of command.Command.Rules for a new query. Servers of version 0.5.0 can run the
+// query until the upgrade of the cluster is finalized.
+func (e *Engine) newestRules(ctx context.Context) (int, error) {
+	level, err := clusterlevel.Read(ctx, e.client)
+	if err != nil {
+		return 0, errorf(Unavailable, "cannot %w", err)
+	}
+	if !level.Allows(clusterlevel.Version06) {
+		return command.Rules05, nil
+	}
+	return command.NewestRules, nil
 }
 
 // checkQuery returns the warnings or the error for a statement that starts a persistent query. running is the
@@ -62,6 +81,9 @@ func checkHazard(q *plan.Query, hazard *sqlerr.Error) error {
 
 // historyHazard returns the reason why watermarks cannot make the results of a query repeatable, or nil.
 func historyHazard(q *plan.Query, r exec.Rules) *sqlerr.Error {
+	if q.Mode == plan.Constant {
+		return nil
+	}
 	operator, remedy := exec.WithoutHistory(q)
 	if !r.Watermarks || operator == "" {
 		return nil
@@ -102,17 +124,9 @@ func (r *runner) withRepair(err error) error {
 	if !errors.Is(err, streams.ErrPartitions) || q == nil {
 		return err
 	}
-	settings := setting.Values{}
-	for _, name := range r.overrides {
-		settings[name] = r.settings[name]
-	}
-	delete(settings, setting.StartGroup)
-	settings[setting.Repartition], settings[setting.OffsetReset] = "true", "earliest"
-	var script []string
-	for name, value := range settings { //det:ok sorted below
-		script = append(script, fmt.Sprintf("SET %s=%s;", ast.QuoteString(name), ast.QuoteString(value)))
-	}
-	slices.Sort(script)
+	script := r.setStatements(setting.Values{
+		setting.Repartition: "true", setting.OffsetReset: "earliest", setting.Rules: rulesName(r.settings),
+	})
 	stop, start := "TERMINATE "+ast.QuoteName(q.ID)+";", strings.TrimSuffix(strings.TrimSpace(q.Statement), ";")+";"
 	switch q.Kind {
 	case catalog.SourceTable:
@@ -124,6 +138,30 @@ func (r *runner) withRepair(err error) error {
 		"To compute the results again from the start of the sources, run: %s", strings.Join(append(script, stop, start), " "))
 }
 
+// rulesName returns the value of setting.Rules that applies to the settings of a query.
+func rulesName(settings setting.Values) string {
+	if settings.Standard() {
+		return setting.StandardRules
+	}
+	return setting.KsqlDBRules
+}
+
+// setStatements returns the SET statements for another query with the session's settings of d, apart from its
+// start. changes take precedence.
+func (d *deployment) setStatements(changes setting.Values) (script []string) {
+	settings := setting.Values{}
+	for _, name := range d.overrides {
+		if name != setting.StartGroup && name != setting.StreamStart && name != setting.OffsetReset {
+			settings[name] = d.settings[name]
+		}
+	}
+	maps.Copy(settings, changes)
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		script = append(script, fmt.Sprintf("SET %s=%s;", ast.QuoteString(name), ast.QuoteString(settings[name])))
+	}
+	return script
+}
+
 // replacing returns a CREATE … AS SELECT statement with OR REPLACE, and without IF NOT EXISTS.
 func replacing(statement string) string {
 	stmt, _ := parser.Parse(statement, parser.Options{}) // the server has applied it
@@ -132,5 +170,5 @@ func replacing(statement string) string {
 		return statement
 	}
 	create.OrReplace, create.IfNotExists = true, false
-	return strings.TrimSuffix(ast.Format(create), ";") + ";"
+	return terminated(create)
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -163,7 +164,7 @@ func (r *runner) run(ctx context.Context) {
 		if r.e.host.Clock.Mono().Sub(began) > stableUptime {
 			backoff = initial
 		}
-		r.e.host.Logger.Error("a query failed", "query", r.id, "error", err, "again_in", backoff)
+		r.e.host.Logger.Error("a query failed", "query", r.id, "error", withoutRecord(err), "again_in", backoff)
 		r.record("SYSTEM", fmt.Sprint(err), &r.stats.Failures, 1)
 		_, stats, _ := r.status()
 		r.mu.Lock()
@@ -171,6 +172,16 @@ func (r *runner) run(ctx context.Context) {
 		r.mu.Unlock()
 		r.e.host.Clock.Sleep(backoff, ctx.Done())
 	}
+}
+
+// withoutRecord returns an error for the service's log, whose readers may not be authorized to read the records.
+func withoutRecord(err error) error {
+	stopped, ok := errors.AsType[exec.Stopped](err)
+	if !ok {
+		return err
+	}
+	stopped.Cause = errors.New("EXPLAIN shows the cause")
+	return stopped
 }
 
 func (r *runner) runOnce(ctx context.Context) (err error) {
@@ -206,7 +217,7 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 		app.Pause()
 	}
 	r.mu.Unlock()
-	return r.withRepair(app.Run(ctx))
+	return r.withRepair(topology.Explain(app.Run(ctx)))
 }
 
 func (r *runner) build(ctx context.Context) (*exec.Topology, error) {

@@ -35,7 +35,7 @@ type Session struct {
 	variables map[string]string
 	audited   string           // the changes so far
 	warnings  []entity.Warning // for the next entity
-	standard  bool             // the standard rules apply unless a setting selects others
+	postgres  bool             // the client speaks the PostgreSQL protocol
 }
 
 // Statement is a parsed statement with its text, in which variables have been substituted.
@@ -82,7 +82,7 @@ func (s *Session) undefine(name string) {
 
 func (s *Session) settings() setting.Values {
 	values := s.e.settings.With(s.overrides)
-	if s.standard && values[setting.Rules] == "" {
+	if values[setting.Rules] == "" && !values.Bool(setting.Strict) {
 		return values.With(setting.Values{setting.Rules: setting.StandardRules})
 	}
 	return values

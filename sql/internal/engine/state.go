@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -132,10 +133,11 @@ func (c change) status(number int64) entity.CurrentStatus {
 
 // after returns the state after a command. prefix starts the application IDs.
 func (s *state) after(cmd command.Command, prefix string) (*state, error) {
-	if !slices.Contains([]int{command.Rules03, command.Rules04, command.Rules05}, cmd.Rules) {
+	if !slices.Contains([]int{command.Rules03, command.Rules04, command.Rules05, command.Rules06}, cmd.Rules) {
 		return nil, fmt.Errorf("its rules %d are unknown", cmd.Rules)
 	}
-	stmt, err := parser.Parse(cmd.Statement, parser.Options{})
+	text := cmp.Or(cmd.Extended, cmd.Statement)
+	stmt, err := parser.Parse(text, parser.Options{})
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +147,7 @@ func (s *state) after(cmd command.Command, prefix string) (*state, error) {
 			return nil, err
 		}
 	}
-	c, err := s.plan(cmd.Settings, &facts, cmd.Rules, Statement{stmt, cmd.Statement})
+	c, err := s.plan(cmd.Settings, &facts, cmd.Rules, Statement{stmt, text})
 	if err != nil {
 		return nil, err
 	}
@@ -161,6 +163,12 @@ func (s *state) after(cmd command.Command, prefix string) (*state, error) {
 	for _, q := range c.Catalog.Queries() {
 		old := s.queries[q.ID]
 		if next.queries[q.ID] = old; old != nil && old.plan == plan.Of(q) {
+			continue
+		}
+		if c.Query == nil { // RESUME has changed the choices for bad records
+			resumed := *old
+			resumed.plan = plan.Of(q)
+			next.queries[q.ID] = &resumed
 			continue
 		}
 		d := &deployment{id: q.ID, app: applicationID(prefix, q.ID, s.next), plan: plan.Of(q), settings: cmd.Settings, overrides: cmd.Overrides, start: cmd.Start, topicIDs: cmd.TopicIDs}

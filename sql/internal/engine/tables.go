@@ -33,7 +33,7 @@ const conditionBytesMax = parser.MaxStatementBytes / 8
 // is read by a pull query, whose warnings go to warn.
 func (s *Session) Batch(ctx context.Context, warn func(string) error) pgquery.Session {
 	reader := &Session{e: s.e, overrides: maps.Clone(s.overrides)}
-	delete(reader.overrides, setting.Rules)
+	reader.overrides[setting.Rules] = setting.KsqlDBRules
 	copies := &tableCopies{byID: map[string]*tableCopy{}, free: copiedBytesMax}
 	return pgquery.Session{
 		Env: &pgvalue.Env{Now: s.e.host.Clock.Wall() * 1000, Random: rand.Float64},

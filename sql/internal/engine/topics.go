@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/moldau/moldau/internal/client/admin/topicadmin"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
-	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
@@ -149,15 +147,6 @@ func (e *Engine) createTopic(ctx context.Context, spec plan.TopicSpec) error {
 		if info.Exists || !e.host.Clock.Sleep(metadataPause, ctx.Done()) {
 			return cmp.Or(err, ctx.Err())
 		}
-	}
-}
-
-// startsLatest returns a function that reports whether a new query skips the existing records of a
-// topic.
-func startsLatest(settings setting.Values, t *exec.Topology) func(topic string) bool {
-	reset := strings.ToLower(settings[setting.OffsetReset])
-	return func(topic string) bool {
-		return reset == "latest" || reset == "" && !slices.Contains(t.Earliest, topic)
 	}
 }
 

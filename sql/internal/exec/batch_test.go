@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/parser"
 	"github.com/moldau/moldau/sql/internal/plan"
+	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/streams/streamstest"
 )
 
@@ -19,7 +20,8 @@ import (
 func newBatchSession(t *testing.T, options ...streamstest.Option) *session {
 	s := newSession(t, options...)
 	s.env.Revision, s.merges = plan.Newest, true
-	s.env.Settings = map[string]string{"moldau.sql.repartition.varying.keys": "false"} // so that GROUP BY k needs no topic
+	// GROUP BY k needs no topic.
+	s.env.Settings = map[string]string{setting.VaryingKeys: "false", setting.Repartition: "false"}
 	s.rules = exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true, Origins: true, Batches: true}
 	return s
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/parser"
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/sql/internal/row"
+	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/streams/streamstest"
 )
@@ -254,6 +255,8 @@ func TestGolden(t *testing.T) {
 func runScript(t *testing.T, d *datadriven.TestData, revision plan.Revision) string {
 	s := newSession(t)
 	s.env.Revision, s.env.Settings = revision, map[string]string{"moldau.sql.exact.integers": strconv.FormatBool(d.HasArg("exact"))}
+	s.env.Settings[setting.BadRecords] = setting.Skip
+	s.env.Settings[setting.Repartition] = "false" // a problem behind a repartition has no source record
 	if d.HasArg("watermarks") {
 		s.rules = exec.Rules{Watermarks: true, Ordered: true, Origins: true}
 	}

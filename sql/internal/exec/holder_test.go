@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/sql/internal/plan"
+	"github.com/moldau/moldau/sql/internal/setting"
 )
 
 // TestTableBeyondMemory compares the results with and without a limit that holds only a few rows.
@@ -19,6 +20,7 @@ func TestTableBeyondMemory(t *testing.T) {
 		run := func(bytesMax int) (lines []string, passes int) {
 			s := newSession(t)
 			s.env.Revision, s.heldBytesMax = plan.Newest, bytesMax
+			s.env.Settings = map[string]string{setting.BadRecords: setting.Skip}
 			updateRandomly(s, rand.New(rand.NewPCG(1, 1)))
 			s.line("t k1 malformed 1000")
 			s.line(query)

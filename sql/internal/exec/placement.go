@@ -18,7 +18,8 @@ type reliance uint8
 const (
 	anyPartition    reliance = iota
 	onePartition             // all records of a key are in the same partition
-	hashedPartition          // they are where a join or a pull query looks for them
+	hashedPartition          // they are where a pull query looks for them first
+	joinedPartition          // they are where a join looks for them
 )
 
 // trackedKeysMax limits the keys whose partitions a scan remembers.
@@ -49,7 +50,7 @@ func ScatteredSource(q *plan.Query) (name string) {
 // findRelied adds the scans below n to found. relied is what the operators above n assume.
 func findRelied(q *plan.Query, n plan.Node, relied reliance, found map[*plan.Scan]reliance) {
 	if q.State != nil && q.State.Node == n {
-		relied = hashedPartition
+		relied = max(relied, hashedPartition)
 	}
 	grouped := func(repartition bool) reliance {
 		if repartition {
@@ -66,7 +67,7 @@ func findRelied(q *plan.Query, n plan.Node, relied reliance, found map[*plan.Sca
 			found[n] = relied
 		}
 	case *plan.Join:
-		relied = hashedPartition
+		relied = joinedPartition
 	case *plan.Repartition:
 		if n.Winner != plan.NoWinner { // its input is a scan, whose keys may be anywhere
 			return
@@ -83,12 +84,13 @@ func findRelied(q *plan.Query, n plan.Node, relied reliance, found map[*plan.Sca
 }
 
 // placementCheck returns a function that reports the first record of a scan that is not in the partition
-// in which the query expects it.
+// in which the query expects it. If a join would miss rows, the function stops the query.
 func (b *builder) placementCheck(n *plan.Scan) func(streams.Task, *streams.Origin, row.Row) {
 	if b.relied[n] == anyPartition || n.Source.Windowed() || b.q.Strict && b.relied[n] == onePartition {
 		return func(streams.Task, *streams.Origin, row.Row) {}
 	}
 	hashed, reported := b.hashedKey(n), false
+	stops := b.relied[n] == joinedPartition && !b.q.IgnoresMisplaced
 	// A query that is not persistent sees all partitions, so it can accept any partitioner that is consistent.
 	var seen keyPartitions
 	if b.relied[n] == onePartition && b.q.Mode != plan.Persistent {
@@ -102,6 +104,9 @@ func (b *builder) placementCheck(n *plan.Scan) func(streams.Task, *streams.Origi
 		placed, known := seen.same(key, o.Partition)
 		if !known {
 			placed = task.Placed(hashed(o.Key, key))
+		}
+		if !placed && stops {
+			panic(stopError{misplacedError(o.Topic)})
 		}
 		if placed || reported {
 			return

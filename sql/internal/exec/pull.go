@@ -45,7 +45,7 @@ func NewPuller(q *plan.Query, env Env) (_ *Puller, err error) {
 	owner := q.Pull.Owner
 	p.decode = p.decoder(owner, env.Rules)
 	if sink, ok := owner.Root.(*plan.Sink); ok {
-		p.scanned, err = asScanned(sink, owner.Strict, env)
+		p.scanned, err = asScanned(sink, owner, env)
 	}
 	return p, errors.Join(err, p.findRanges())
 }
@@ -113,7 +113,7 @@ func (p *Puller) decoder(owner *plan.Query, rules Rules) func(key, value []byte)
 
 // asScanned returns a function that converts the input of a sink into the row that a Scan of its table would
 // produce. The function returns nil for a row that the sink cannot write.
-func asScanned(sink *plan.Sink, strict bool, env Env) (func(r row.Row, time int64) (row.Row, error), error) {
+func asScanned(sink *plan.Sink, q *plan.Query, env Env) (func(r row.Row, time int64) (row.Row, error), error) {
 	prefix := slices.Clone(sink.Key)
 	if sink.Source.Windowed() {
 		prefix = append(prefix, sink.KeyLen, sink.KeyLen+1)
@@ -121,7 +121,7 @@ func asScanned(sink *plan.Sink, strict bool, env Env) (func(r row.Row, time int6
 	out := make(row.Row, len(prefix)+plan.PseudoColumns+len(sink.Value))
 	spec, columns := sink.Source.Value, sink.Source.Schema.With(types.RoleValue)
 	dropsNull, fits := sink.Source.KeyTarget(nil).HasBareNull(), schemaCheck(sink, env)
-	timeOf, err := timestampOf(sink.Source.TimestampColumn, sink.TimestampFormat)
+	timeOf, err := timestampOf(q, sink.Source.TimestampColumn, sink.TimestampFormat)
 	return func(r row.Row, time int64) (_ row.Row, err error) {
 		gather(out, r, prefix)
 		if dropsNull && out[0].IsNull() {
@@ -132,7 +132,7 @@ func asScanned(sink *plan.Sink, strict bool, env Env) (func(r row.Row, time int6
 			if err != nil {
 				return nil, nil //nolint:nilerr // the sink has reported the row, and has not written it
 			}
-			if !strict {
+			if !q.Strict {
 				time = written
 			}
 		}

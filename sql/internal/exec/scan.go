@@ -27,10 +27,13 @@ type reader struct {
 	timeOf     func(row.Value) (int64, error)
 	estimates  bool // see retime
 	canonical  bool // the key needs row.Canonical
+	needsKey   bool // a record without a key is a bad record
 
 	last    record   // for the other scans of the source
 	decoded recordID // of last
 }
+
+var errNoKey = errors.New("the record has no key, so it cannot be a row of a table")
 
 type headerColumn struct {
 	position int
@@ -41,6 +44,7 @@ func (b *builder) newReader(n *plan.Scan, used []bool) (*reader, error) {
 	s, first := n.Source, n.Prefix()+plan.PseudoColumns
 	r := &reader{n: n, row: make(row.Row, len(n.Columns)), timeAt: n.Columns.Index(s.TimestampColumn), estimates: b.env.Rules.Ordered}
 	r.canonical = b.q.Revision >= plan.Revision05 && slices.ContainsFunc(n.Columns[:n.KeyLen], func(c types.Column) bool { return c.Type.Contains(types.KindDouble) })
+	r.needsKey = n.Table && b.q.Revision >= plan.Revision06 && !b.q.Strict
 	var usedValues []bool
 	for i, c := range s.Schema.With(types.RoleValue, types.RoleHeaders, types.RoleHeader) {
 		if c.Role == types.RoleValue {
@@ -61,16 +65,16 @@ func (b *builder) newReader(n *plan.Scan, used []bool) (*reader, error) {
 		r.key, errs[0] = key.NewDecoder(nil)
 	}
 	r.value, errs[1] = value.NewDecoder(usedValues)
-	r.timeOf, errs[2] = timestampOf(s.TimestampColumn, s.TimestampFormat)
+	r.timeOf, errs[2] = timestampOf(b.q, s.TimestampColumn, s.TimestampFormat)
 	return r, errors.Join(errs[:]...)
 }
 
 // timestampOf returns the function that converts the value of a timestamp column. pattern is empty
 // unless the column is a string.
-func timestampOf(column, pattern string) (_ func(row.Value) (int64, error), err error) {
+func timestampOf(q *plan.Query, column, pattern string) (_ func(row.Value) (int64, error), err error) {
 	var parse func(string) (int64, error)
 	if pattern != "" {
-		parse, err = function.TimestampParser(pattern)
+		parse, err = function.TimestampParser(pattern, q.Revision >= plan.Revision06 && !q.Strict)
 	}
 	return func(v row.Value) (ms int64, err error) {
 		if ms = v.Int(); v.IsNull() {
@@ -256,6 +260,9 @@ func (b *builder) decode(r *reader, task streams.Task, origin *streams.Origin, t
 	rec, err := r.read(origin, time)
 	if err != nil {
 		task.Fail("decode", recordError(err))
+	}
+	if rec.nokey && r.needsKey {
+		task.Fail("decode", errNoKey)
 	}
 	if r.timeAt < 0 {
 		return rec

@@ -103,7 +103,7 @@ func (b *builder) sink(n *plan.Sink) {
 	})
 	keys, values := make(row.Row, len(n.Key)), make(row.Row, len(n.Value))
 	needsKey := n.Source.Kind == catalog.Table && len(n.Key) > 0
-	fits, deletes := schemaCheck(n, b.env), followsTable(n.Input)
+	fits, deletes := schemaCheck(n, b.env), followsTable(n.Input) && !b.q.StopsOnBadRecords()
 	streams.Transform(s, func(task streams.Task, emit func(streams.Item[[]byte, []byte])) func(item) {
 		return func(it item) {
 			var key, value []byte
@@ -175,7 +175,7 @@ func (b *builder) withValidTimes(f flow, store *plan.Materialize) flow {
 	if !ok || n.Timestamp < 0 || b.q.State == nil || b.q.State.Node != store {
 		return f
 	}
-	timeOf, _ := timestampOf(n.Source.TimestampColumn, n.TimestampFormat) // retime reports the error
+	timeOf, _ := timestampOf(b.q, n.Source.TimestampColumn, n.TimestampFormat) // retime reports the error
 	view := stepsBetween(n.Input, store, nil)
 	check := func(r record) error {
 		if r.null {
@@ -204,7 +204,7 @@ func (b *builder) withValidTimes(f flow, store *plan.Materialize) flow {
 // retime sets the timestamps of the results. A record without a value gets the stream time. A row of a
 // table without a valid timestamp is deleted, because the state no longer has the row that it replaces.
 func (b *builder) retime(n *plan.Sink) stage {
-	timeOf, err := timestampOf(n.Source.TimestampColumn, n.TimestampFormat)
+	timeOf, err := timestampOf(b.q, n.Source.TimestampColumn, n.TimestampFormat)
 	b.errs = append(b.errs, err)
 	return func(task streams.Task, next func(record)) func(record) {
 		return func(r record) {

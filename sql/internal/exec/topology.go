@@ -72,6 +72,7 @@ type Topology struct {
 
 	env    Env
 	query  string
+	plan   *plan.Query
 	holder *holder // nil unless the query holds back its results
 	// retracting is the sink of a query that must not skip the updates of its tables, or nil. See maySkip.
 	retracting *plan.Sink
@@ -82,19 +83,8 @@ type stopError struct{ error }
 
 func (e stopError) Unwrap() error { return e.error }
 
-// Plain returns the error of a run without the traces of the panic by which an operator stops a query.
-func Plain(err error) error {
-	f, _ := errors.AsType[streams.Failure](err)
-	stop, ok := errors.AsType[stopError](f.Err)
-	if ok && f.Stage == "process" {
-		return stop.error
-	}
-	return err
-}
-
-// OnFailure is the value for streams.Config.OnFailure. It skips a record that cannot be decoded or
-// encoded, or whose result the cluster rejects, or sends it to the dead-letter topic. Any other failure
-// stops the query, unless it has a dead-letter topic. So does a record that the query would retract later.
+// OnFailure is the value for streams.Config.OnFailure. A failure stops the query, unless the query has a dead-letter
+// topic or skips bad records. A record that the query would retract later always stops it.
 func (t *Topology) OnFailure(f streams.Failure) streams.Decision {
 	kind := Process
 	switch f.Stage {
@@ -115,10 +105,17 @@ func (t *Topology) OnFailure(f streams.Failure) streams.Decision {
 		return streams.Stop
 	case t.DeadLetters != "":
 		return streams.DeadLetter
-	case kind == Process, kind == Produce && !rejectsRecord(f.Err):
+	case !canSkip(f):
 		return streams.Stop
+	case t.plan.BadRecords == plan.Skip, kind == Produce && t.plan.Inexact && Retracts(t.plan.Root):
+		return streams.Skip
 	}
-	return streams.Skip
+	return streams.Stop
+}
+
+// canSkip reports whether a failure is one that a query skips if it skips bad records.
+func canSkip(f streams.Failure) bool {
+	return f.Stage == "decode" || f.Stage == "encode" || (f.Stage == "write" && rejectsRecord(f.Err))
 }
 
 // maySkip reports whether the query stays correct without the record of a failure. An aggregation or a ranking
@@ -205,7 +202,7 @@ type builder struct {
 
 func newBuilder(q *plan.Query, env Env) *builder {
 	b := &builder{
-		Topology: &Topology{env: env, query: q.ID, DeadLetters: q.DeadLetters},
+		Topology: &Topology{env: env, query: q.ID, plan: q, DeadLetters: q.DeadLetters},
 		b:        streams.New(env.App).LikeKafkaStreams(), q: q, topics: map[string]streams.Stream[[]byte, []byte]{}, arena: &arena{},
 	}
 	b.task, b.relied = b.b.Current(), reliedOn(q)
@@ -230,11 +227,11 @@ func (b *builder) build() (_ *Topology, err error) {
 	return b.Topology, nil
 }
 
-// problem reports an expression that failed. The record continues, and is copied to the dead-letter
-// topic.
+// problem reports an expression that failed. Unless that stops the query, the record continues, and is copied to the
+// dead-letter topic.
 func (b *builder) problem(err error) {
-	if b.q.StopOnFailure {
-		panic(stopError{err})
+	if b.q.StopsOnFailure() {
+		panic(stopError{expressionError{err}})
 	}
 	b.flag(Process, "process", err)
 }

@@ -172,6 +172,7 @@ func CheckAggregate(e *ast.Call, s Scope) (*AggregateCall, error) {
 	if err != nil {
 		return nil, sqlerr.At(e, err)
 	}
+	c.noteAggregate(e, resolved.Type)
 	a := &AggregateCall{}
 	if a.Aggregate, err = resolved.Aggregate(); err != nil {
 		return nil, sqlerr.At(e, err)

@@ -22,12 +22,20 @@ type Scope struct {
 	Strict    bool                                  // allows only what ksqlDB allows
 	Standard  bool                                  // applies PostgreSQL's rules
 	Exact     bool                                  // an overflow of a DOUBLE, or in the cast of a container, is a failure
+
+	// NullConcat makes + on strings NULL if an operand is NULL. It needs Standard.
+	NullConcat bool
+	// OnDifference is called for each operation whose result can differ from that of a new query with the standard
+	// rules. It may be nil.
+	OnDifference func(Difference)
 }
 
 // checker checks the expressions of one scope.
 type checker struct {
 	Scope
 	lambdas []*lambda // the enclosing lambdas, outermost first
+	// typeOf holds the types of the nodes that have been checked, if there is an OnDifference.
+	typeOf map[ast.Expr]*types.Type
 }
 
 // Check checks the types of an expression. Errors are of type *sqlerr.Error.
@@ -83,12 +91,17 @@ func (c *checker) check(e ast.Expr) (*Expr, error) {
 func (c *checker) checkOperand(e ast.Expr) (*Expr, error) {
 	if c.Resolve != nil {
 		if resolved, err := c.Resolve(e); resolved != nil || err != nil {
+			c.noteType(e, resolved)
 			return resolved, sqlerr.At(e, err)
 		}
 	}
 	checked, err := c.checkNode(e)
 	if err == nil && builds(e) {
 		err = checkSize(e, checked.Type)
+	}
+	if err == nil {
+		c.noteType(e, checked)
+		c.noteDifferences(e)
 	}
 	return checked, sqlerr.At(e, err)
 }
@@ -160,6 +173,8 @@ func (c *checker) binary(e *ast.Binary) (*Expr, error) {
 		return nil, err
 	case c.Standard && usesPostgres(e.Op, operands[0], operands[1]):
 		return postgresCall(e.Op.String(), operands)
+	case c.NullConcat && e.Op == ast.Add && operands[0].Type.Kind == types.KindString:
+		return postgresCall(ast.Concat.String(), operands)
 	case e.Op.IsArithmetic():
 		return c.arithmetic(e, operands[0], operands[1])
 	case e.Op.IsComparison():

@@ -36,12 +36,17 @@ func usesPostgres(op ast.Op, x, y *Expr) bool {
 	return high == types.KindDouble && op != ast.Mod || high == types.KindDecimal && op == ast.Div
 }
 
+// postgresName returns the name of a function in package pgfunc.
+func postgresName(name string) string {
+	if strings.EqualFold(name, "trim") {
+		return "btrim"
+	}
+	return strings.ToLower(name)
+}
+
 // standardCall checks a call of one of PostgreSQL's functions. It returns nil if ksqlDB's function applies.
 func (c *checker) standardCall(e *ast.Call) (*Expr, error) {
-	name := strings.ToLower(e.Name)
-	if name == "trim" {
-		name = "btrim"
-	}
+	name := postgresName(e.Name)
 	own, overloads := c.Functions.Lookup(e.Name), pgfunc.Builtin()[name]
 	switch {
 	case overloads == nil || overloads[0].Eval == nil || own != nil && (own.User || !c.Standard) || e.Distinct || e.Filter != nil || c.Strict:

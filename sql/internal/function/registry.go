@@ -44,6 +44,7 @@ type Registry struct {
 	settings   map[string]string
 	reversible bool // see Reversible
 	bounded    bool // see Bounded
+	exactDates bool // see ExactDates
 }
 
 var builtins = sync.OnceValue(func() map[string]*Function {
@@ -145,6 +146,13 @@ func (r *Registry) WithSettings(settings map[string]string) *Registry {
 func (r *Registry) Reversible() *Registry {
 	next := r.contents()
 	next.reversible = true
+	return &next
+}
+
+// ExactDates returns a registry whose functions fail on a date that does not exist.
+func (r *Registry) ExactDates() *Registry {
+	next := r.contents()
+	next.exactDates = true
 	return &next
 }
 

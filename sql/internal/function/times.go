@@ -55,8 +55,11 @@ func bindConvertZone(*Call) Eval {
 
 // withLayout binds a function of a value, a pattern and an optional time zone.
 func withLayout(f func(*timefmt.Layout, row.Value, *time.Location) (row.Value, error)) func(*Call) Eval {
-	return func(*Call) Eval {
+	return func(c *Call) Eval {
 		compile, lookup := Prepared(timefmt.Compile), Prepared(timefmt.Zone)
+		if c.registry.exactDates {
+			compile = Prepared(timefmt.CompileExact)
+		}
 		return func(a []row.Value) (row.Value, error) {
 			layout, err := compile(a[1].Str())
 			if err != nil {
@@ -97,7 +100,8 @@ func defineTimeText(l *library) {
 	l.define("FORMAT_TIME", "Formats a time by a pattern.").bind("time TIME, pattern STRING -> STRING", formatter(timefmt.Time, 1))
 	l.define("FORMAT_TIMESTAMP", "Formats a timestamp by a pattern in a time zone, which is UTC by default.").
 		bind("timestamp TIMESTAMP, pattern STRING, [zone STRING] -> STRING", formatTimestamp)
-	l.define("PARSE_DATE", "Parses a date by a pattern. Missing fields are those of 1970-01-01, a month or day that is too large carries over, and text after the date is ignored.").
+	l.define("PARSE_DATE", "Parses a date by a pattern. Missing fields are those of 1970-01-01, "+
+		"and text after the date is ignored. Under ksqlDB's rules, a month or day that is too large carries over.").
 		bind("text STRING, pattern STRING -> DATE", parser((*timefmt.Layout).ParseDateLeniently))
 	l.define("PARSE_TIME", "Parses a time by a pattern.").bind("text STRING, pattern STRING -> TIME", parser((*timefmt.Layout).ParseTime))
 	l.define("PARSE_TIMESTAMP", "Parses a timestamp by a pattern. A time zone in the text takes precedence over zone, which is UTC by default.").
@@ -112,9 +116,13 @@ func defineTimeText(l *library) {
 }
 
 // TimestampParser returns a function that parses timestamps by a pattern. The time zone is UTC
-// unless the text has one. The function is safe for concurrent use.
-func TimestampParser(pattern string) (func(text string) (millis int64, err error), error) {
-	layout, err := timefmt.Compile(pattern)
+// unless the text has one. If exact is set, a date must exist. The function is safe for concurrent use.
+func TimestampParser(pattern string, exact bool) (func(text string) (millis int64, err error), error) {
+	compile := timefmt.Compile
+	if exact {
+		compile = timefmt.CompileExact
+	}
+	layout, err := compile(pattern)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/parser"
 	"github.com/moldau/moldau/sql/internal/plan"
+	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/streams"
 )
 
@@ -93,7 +94,9 @@ func (r *trial) Schema(subject string, id int) (plan.SchemaInfo, error) {
 
 func (t *translation) newTrial(strict bool, revision plan.Revision) *trial {
 	r := &trial{translation: t, registry: format.NewMemoryRegistry(), partitions: map[string]int32{}, written: map[string][]streams.Message{}}
-	r.env = plan.Env{Catalog: catalog.New(), World: r, Settings: t.Properties, Strict: strict, Revision: revision}
+	// The cases expect the rules of ksqlDB, which are the planner's default, and that bad records are skipped.
+	settings := setting.Values{setting.BadRecords: setting.Skip}.With(setting.Values(t.Properties))
+	r.env = plan.Env{Catalog: catalog.New(), World: r, Settings: settings, Strict: strict, Revision: revision}
 	for _, topic := range t.Topics {
 		r.partitions[topic.Name] = cmp.Or(topic.Partitions, 1)
 	}

@@ -151,6 +151,9 @@ func (p *parser) control(pos ast.Pos, action ast.Action) ast.Statement {
 	if !s.All {
 		s.QueryID = p.name("ALL or the ID of a query").Name
 	}
+	if action == ast.Resume {
+		s.With = p.with()
+	}
 	return s
 }
 

@@ -76,7 +76,7 @@ func TestPersistentQueryKeepsItsRules(t *testing.T) {
 
 	replace := "CREATE OR REPLACE " + strings.Replace(definition, "%s", ", LOWER('A') AS a", 1) + ";"
 	text, ok := p.post("/ksql", map[string]any{"ksql": replace, "streamsProperties": map[string]string{"moldau.sql.rules": "ksqldb"}})
-	if ok || !strings.Contains(text, "cannot change moldau.sql.rules") {
+	if ok || !strings.Contains(text, "can change moldau.sql.rules only for a stream") {
 		t.Errorf("a replacement with other rules: %s", text)
 	}
 	if text, ok := p.post("/ksql", map[string]any{"ksql": replace}); !ok {
@@ -94,15 +94,18 @@ func TestPersistentQueryKeepsItsRules(t *testing.T) {
 func TestRulesOfTheRESTAPI(t *testing.T) {
 	p := withOrders(t)
 	for _, c := range []struct{ rules, query, want string }{
-		{"", "SELECT COUNT(*) FROM o WHERE region NOT IN ('e')", "[3]"},
+		{"ksqldb", "SELECT COUNT(*) FROM o WHERE region NOT IN ('e')", "[3]"},
 		{"standard", "SELECT COUNT(*) FROM o WHERE region NOT IN ('e')", "[2]"},
-		{"", "SELECT SUM(amount) FROM o WHERE id < 3", "numeric overflow"},
-		{"", "SELECT SUM(qty) FROM o", "numeric overflow"},
+		{"ksqldb", "SELECT SUM(amount) FROM o WHERE id < 3", "numeric overflow"},
+		{"ksqldb", "SELECT SUM(qty) FROM o", "numeric overflow"},
 		{"standard", "SELECT SUM(amount), SUM(qty) FROM o", "[1197.50,4000000007]"},
-		{"", "SELECT qty + qty, CAST(qty * 2.0 AS INT) FROM o WHERE id = 1", "[null,null]"},
+		{"ksqldb", "SELECT qty + qty, CAST(qty * 2.0 AS INT) FROM o WHERE id = 1", "[null,null]"},
 		{"", "SELECT LOWER(region) AS r, COUNT(*) FROM o WHERE id IN (SELECT id + 2 FROM o) GROUP BY r", `["w",2]`},
-		{"", `SELECT LAG("ID") OVER (ORDER BY ts DESC) FROM o ORDER BY id LIMIT 1`, "[2]"},
-		{"", "SELECT LOWER(region) FROM o EMIT CHANGES", "needs the standard rules"},
+		{"", "SELECT COUNT(*) FROM o WHERE region NOT IN ('e')", "[2]"},
+		{"", "SELECT SUM(amount), SUM(qty) FROM o", "[1197.50,4000000007]"},
+		{"", "SELECT STRUCT(a := id) FROM o WHERE id = 1", `[{"A":1}]`},
+		{"ksqldb", `SELECT LAG("ID") OVER (ORDER BY ts DESC) FROM o ORDER BY id LIMIT 1`, "[2]"},
+		{"ksqldb", "SELECT LOWER(region) FROM o EMIT CHANGES", "needs the standard rules"},
 	} {
 		got, _ := p.post("/query-stream", map[string]any{"sql": c.query + ";", "properties": map[string]string{"moldau.sql.rules": c.rules}})
 		if !strings.Contains(got, c.want) {
@@ -123,6 +126,12 @@ func TestInferredTypesKeepValues(t *testing.T) {
 	for _, v := range values {
 		must(t, p.producer.ProduceSync(t.Context(), &kgo.Record{Topic: "raw", Value: []byte(v)}).FirstErr())
 	}
+	_, err = p.run(p.ours, "SELECT n FROM raw")
+	if err == nil || !strings.Contains(err.Error(), "the inferred type BIGINT cannot hold the value") {
+		t.Errorf("a value that its type would change gives the error %v", err)
+	}
+	_, err = p.run(p.ours, "SET moldau.sql.bad.records = skip")
+	must(t, err)
 	p.await("SELECT n FROM raw WHERE n IS NOT NULL", "[[4294967297]]")
 	p.await("SELECT big, mixed FROM raw WHERE big > 0", `[[0.5 ∅] [9007199254740993.0 ["a", 1.50]]]`)
 	p.await("SELECT count(*), count(n) FROM declared", "[[99 0]]")

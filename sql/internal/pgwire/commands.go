@@ -97,7 +97,7 @@ func (c *conn) reset(tokens pgtoken.List) error {
 	if value, ok := c.settings.initial[name]; ok {
 		c.settings.current[name] = value
 	} else if name == "all" {
-		c.settings.current, c.session = maps.Clone(c.settings.initial), c.server.engine.NewStandardSession()
+		c.settings.current, c.session = maps.Clone(c.settings.initial), c.server.engine.NewPostgresSession()
 	} else if strings.Contains(name, ".") {
 		c.session.Unset(name)
 	}

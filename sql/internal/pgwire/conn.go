@@ -58,7 +58,7 @@ type conn struct {
 func newConn(ctx context.Context, s *Server, socket net.Conn) *conn {
 	return &conn{
 		ctx: ctx, server: s, socket: socket, wire: pgproto3.NewBackend(socket, socket), types: pgtype.NewMap(), login: service.Login{Address: socket.RemoteAddr().String()},
-		session: s.engine.NewStandardSession(), statements: map[string]*statement{}, portals: map[string]*portal{},
+		session: s.engine.NewPostgresSession(), statements: map[string]*statement{}, portals: map[string]*portal{},
 	}
 }
 

@@ -35,7 +35,8 @@ func (c *conn) compile(ctx context.Context, text string, tokens pgtoken.List, pa
 // usesBatch reports whether package pgquery gets the first attempt at a statement.
 func (c *conn) usesBatch(tokens pgtoken.List) bool {
 	tokens, _ = pgsyntax.CutExplain(tokens)
-	return pgsyntax.IsQuery(tokens) && (c.session.Standard() && !c.session.IsStreaming(tokens) || pgcatalog.Handles(tokens))
+	isBatch := c.session.PrefersPostgres() && !c.session.IsStreaming(tokens)
+	return pgsyntax.IsQuery(tokens) && (isBatch || pgcatalog.Handles(tokens))
 }
 
 // runQuery runs a statement. It runs a query by PostgreSQL's rules. A query that is not valid by them may be valid in streaming

@@ -30,11 +30,14 @@ type Env struct {
 // the plans of a released revision must not change. TestStoredQueries in package engine checks that.
 type Revision uint8
 
-// The revisions, named after the versions 0.4.0 and 0.5.0.
+// The revisions, named after the versions 0.4.0 to 0.6.0.
 const (
 	Revision04 Revision = iota // also earlier releases
 	Revision05
-	Newest = Revision05
+	// Revision06 repartitions the sources that no query writes. It treats a table's record without a key as a bad
+	// record, and also a date that does not exist. By the standard rules, it sets expr.Scope.NullConcat.
+	Revision06
+	Newest = Revision06
 )
 
 // The settings that the planner reads.
@@ -57,6 +60,7 @@ const (
 	settingRepartition = "moldau.sql.repartition.sources"
 	settingVaryingKeys = "moldau.sql.repartition.varying.keys"
 	settingResults     = "moldau.sql.exact.results"
+	settingBadRecords  = "moldau.sql.bad.records"
 )
 
 // SettingNames returns the names of the settings that influence a plan.
@@ -64,7 +68,8 @@ func SettingNames() []string {
 	return []string{
 		settingKeyFormat, settingValueFormat, settingWrap, settingTopicPrefix, settingOrReplace, settingFreeKeys, settingBadTimes,
 		settingTableScans, settingRangeScans, settingPullStreams, settingPullLimit, settingRules, settingPushDown, settingExact, settingIdle, settingRepartition,
-		settingVaryingKeys, settingResults, "ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit",
+		settingVaryingKeys, settingResults, settingBadRecords,
+		"ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit",
 	}
 }
 
@@ -148,6 +153,8 @@ type planner struct {
 	idleMs     int64
 	standard   bool // PostgreSQL's rules apply
 	keepsView  bool // see Query
+
+	differences map[expr.Difference]bool // see Query
 }
 
 type rejection struct{ err error }

@@ -90,9 +90,18 @@ func (p *planner) scan(at ast.Node, s *catalog.Source, alias string, joined bool
 		// ksqlDB joins keys without a schema id in place. Strict mode has no watermarks that would restore the
 		// order of the sides after a repartition.
 		inPlace := p.Strict && joined && !s.Key.Name.UsesRegistry()
-		p.distrust(at, r, n.Scattered && !inPlace)
+		p.distrust(at, r, (n.Scattered && !inPlace) || p.hasUnknownPartitioner(at, r))
 	}
 	return r
+}
+
+// hasUnknownPartitioner reports whether the keys of a source can be in any partition, because other producers than
+// queries write it. librdkafka's default partitioner differs from Java's, and a topic can have producers of both kinds.
+func (p *planner) hasUnknownPartitioner(at ast.Node, r *relation) bool {
+	if p.Revision < Revision06 || p.keepsView || p.flag(at, settingRepartition) != nil {
+		return false
+	}
+	return r.place.partitions > 1 && !r.first.Derived()
 }
 
 // distrust forgets how the keys of a source are partitioned, if the settings request it, or if equal keys can

@@ -225,6 +225,11 @@ func (p *planner) start(c *Change, w properties, q *Query, entry *catalog.Query)
 	entry.ID, entry.Plan = q.ID, q
 	c.Catalog, c.Query, c.Message = c.Catalog.WithQuery(entry), q, "Created query with ID "+q.ID
 	c.touches(q)
+	p.provideDeadLetters(c, w, q)
+}
+
+// provideDeadLetters checks the dead-letter topic of a query, and requests it if it does not exist.
+func (p *planner) provideDeadLetters(c *Change, w properties, q *Query) {
 	switch topic := q.DeadLetters; {
 	case topic == "":
 	case slices.Contains(c.Reads, topic) || q.Sink != nil && q.Sink.Topic == topic:

@@ -190,7 +190,7 @@ func (w properties) window() catalog.Window {
 // timestamp sets and checks the timestamp column of a source.
 func (w properties) timestamp(s *catalog.Source) {
 	if s.TimestampFormat = w.text("TIMESTAMP_FORMAT"); s.TimestampFormat != "" {
-		if _, err := function.TimestampParser(s.TimestampFormat); err != nil {
+		if _, err := function.TimestampParser(s.TimestampFormat, false); err != nil {
 			w.invalid("TIMESTAMP_FORMAT", err.Error())
 		}
 	}

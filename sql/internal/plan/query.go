@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 
@@ -48,8 +49,15 @@ type Query struct {
 	DeadLetters string
 	// StopOnBadTime and StopOnAggregateError make such a record stop the query.
 	StopOnBadTime, StopOnAggregateError bool
-	// StopOnFailure makes an expression that fails stop the query.
-	StopOnFailure bool
+	// BadRecords applies if the query has no dead-letter topic.
+	BadRecords BadRecords
+	// IgnoresMisplaced makes a join continue at a key that is not in the partition in which it expects the key.
+	IgnoresMisplaced bool
+	// Standard reports that the standard rules apply.
+	Standard bool
+	// Differences lists the parts of a persistent query whose results can differ from those of a new query with
+	// the standard rules.
+	Differences []expr.Difference
 	// ExactIntegers is the value for format.Target.
 	ExactIntegers bool
 	Strict        bool // the query behaves as in ksqlDB
@@ -115,7 +123,11 @@ func Select(env Env, q *ast.Query) (_ *Query, err error) {
 }
 
 func (p *planner) newQuery(q *ast.Query, root Node) *Query {
-	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1, StopOnAggregateError: p.Strict, StopOnFailure: p.standard && p.mode != Persistent}
+	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1}
+	out.StopOnAggregateError = p.Strict
+	out.Standard = p.standard
+	out.BadRecords = p.badRecords()
+	out.IgnoresMisplaced = p.Strict || p.mode != Persistent
 	out.ExactIntegers, out.Strict, out.Revision = p.exactIntegers(), p.Strict, p.Revision
 	out.Inexact, out.keepsView = !p.enabled(nil, settingResults), p.keepsView
 	if q != nil && q.Limit != nil {
@@ -138,6 +150,7 @@ func (p *planner) finish(at ast.Node, q *Query) {
 	}
 	pruneAll(q.Root)
 	p.checkVarying(at, q)
+	q.Differences = slices.Sorted(maps.Keys(p.differences))
 }
 
 // prefixKeys returns one key for each column of the prefix.

@@ -190,7 +190,16 @@ func (p *planner) qualifyAll(r *relation, list []ast.Expr) []ast.Expr {
 
 // scope returns the scope for qualified expressions over the rows of r.
 func (p *planner) scope(r *relation) expr.Scope {
-	return expr.Scope{Functions: p.Functions, Types: p.Catalog.Type, Strict: p.Strict, Standard: p.standard, Exact: p.exactIntegers(), Resolve: func(e ast.Expr) (*expr.Expr, error) {
+	s := expr.Scope{
+		Functions: p.Functions, Types: p.Catalog.Type, Strict: p.Strict, Standard: p.standard, Exact: p.exactIntegers(),
+	}
+	if p.standard && p.Revision >= Revision06 {
+		s.Functions = s.Functions.ExactDates()
+		s.NullConcat = true
+	} else if p.mode == Persistent {
+		s.OnDifference = p.noteDifference
+	}
+	s.Resolve = func(e ast.Expr) (*expr.Expr, error) {
 		if len(r.computed) > 0 {
 			if i, ok := r.computed[ast.Format(e)]; ok {
 				return column(r.node, i).Expr, nil
@@ -217,11 +226,27 @@ func (p *planner) scope(r *relation) expr.Scope {
 			return column(r.node, r.lookup(e).index).Expr, nil
 		}
 		return nil, nil
-	}}
+	}
+	return s
 }
 
-// compile checks a qualified expression.
+func (p *planner) noteDifference(d expr.Difference) {
+	if p.differences == nil {
+		p.differences = map[expr.Difference]bool{}
+	}
+	p.differences[d] = true
+}
+
+// compile checks a qualified expression whose value is used.
 func (p *planner) compile(r *relation, e ast.Expr) Expr {
+	if !p.standard && expr.IsPredicate(e) {
+		p.noteDifference(expr.NullLogic)
+	}
+	return p.checked(r, e)
+}
+
+// checked checks a qualified expression.
+func (p *planner) checked(r *relation, e ast.Expr) Expr {
 	checked, err := expr.Check(e, p.scope(r))
 	check(e, err)
 	return Expr{checked, r.text(e)}
@@ -259,7 +284,7 @@ func (p *planner) typedAll(r *relation, list []ast.Expr) []Expr {
 
 // condition checks a qualified expression that must be a BOOLEAN.
 func (p *planner) condition(r *relation, clause string, e ast.Expr) Expr {
-	x := p.compile(r, e)
+	x := p.checked(r, e)
 	if x.Type.Kind != types.KindBoolean {
 		rejectf(sqlerr.TypeMismatch, e, "the %s condition must be a BOOLEAN, but has the type %s", clause, x.Type)
 	}

@@ -23,6 +23,8 @@ type Change struct {
 	Entity, Name, Action string
 	Source               *catalog.Source // created, altered, dropped or inserted into
 	Query                *Query          // started or replaced
+	// SetsDeadLetters reports that RESUME gives a query a dead-letter topic.
+	SetsDeadLetters bool
 
 	// The caller must do the following before it stores the statement.
 	CreateTopic     *TopicSpec
@@ -207,6 +209,8 @@ func (p *planner) control(stmt *ast.ControlQuery) *Change {
 	}
 	for _, q := range list {
 		switch paused := stmt.Action == ast.Pause; {
+		case len(stmt.With) > 0:
+			p.resumeWith(c, stmt, q)
 		case stmt.Action != ast.Terminate && q.Paused != paused:
 			next := *q
 			next.Paused = paused

@@ -59,6 +59,7 @@ func (p *planner) replace(at ast.Node, old *catalog.Source, q *Query, entry *cat
 		}
 	}
 	q.ID, entry.Paused = writers[0].ID, writers[0].Paused
+	q.IgnoresMisplaced = q.IgnoresMisplaced || Of(writers[0]).IgnoresMisplaced
 	p.succeed(at, Of(writers[0]), q)
 }
 

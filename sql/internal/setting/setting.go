@@ -43,8 +43,17 @@ func Of(s *service.Settings) Values {
 // Bool returns the value of a boolean property.
 func (v Values) Bool(name string) bool { return strings.EqualFold(v[name], "true") }
 
-// StandardRules is the value of Rules that selects PostgreSQL's rules.
-const StandardRules = "standard"
+// The values of Rules.
+const (
+	StandardRules = "standard" // PostgreSQL's rules
+	KsqlDBRules   = "ksqldb"   // also the rules of a stored command that lacks the setting
+)
+
+// The values of BadRecords.
+const (
+	Stop = "stop"
+	Skip = "skip"
+)
 
 // Standard reports whether the standard rules apply. Strict mode excludes them.
 func (v Values) Standard() bool {

@@ -12,6 +12,8 @@ import (
 const (
 	Strict         = "moldau.sql.strict"
 	StartGroup     = "moldau.sql.start.group"
+	StreamStart    = "moldau.sql.start.streams"
+	BadRecords     = "moldau.sql.bad.records"
 	Watermarks     = "moldau.sql.watermarks"
 	PartitionIdle  = "moldau.sql.partition.idle.ms"
 	Repartition    = "moldau.sql.repartition.sources"
@@ -83,7 +85,16 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 	}
 	return []service.Setting{
 		{Name: Strict, Kind: service.Bool, Default: "false", Doc: "Whether to reject the extensions of ksqlDB's language."},
-		{Name: OffsetReset, OneOf: []string{"", "earliest", "latest"}, Doc: "Where a new query starts to read: earliest or latest. By default it reads tables from their start and streams from their end."},
+		{Name: OffsetReset, OneOf: []string{"", "earliest", "latest"},
+			Doc: "Where a new query starts to read its streams and tables: earliest or latest. " +
+				"By default, it starts at the first record. A push query, and a query in strict mode, " +
+				"read streams from their end."},
+		{Name: StreamStart, OneOf: []string{"", "earliest", "latest"},
+			Doc: "Where a new query starts to read its streams: earliest or latest. " +
+				"It then reads tables from their start. It takes precedence over auto.offset.reset."},
+		{Name: BadRecords, OneOf: []string{"", Stop, Skip},
+			Doc: "What a query without a dead letter topic does at a record that it cannot decode, evaluate or " +
+				"write: stop or skip. The default is stop, except in strict mode."},
 		{Name: StartGroup, Doc: "Consumer group at whose committed offsets a new persistent query starts. It takes precedence over auto.offset.reset."},
 		{Name: Guarantee, Default: "exactly_once_v2", OneOf: []string{"exactly_once_v2", "exactly_once", "at_least_once"}, Doc: "Processing guarantee of persistent queries: exactly_once_v2 or at_least_once."},
 		{Name: CommitEvery, Kind: service.Millis, Default: "100", Doc: "Commit interval of persistent queries. Consumers and pull queries see results after the commit."},
@@ -106,14 +117,22 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 		{Name: "ksql.output.topic.name.prefix", Doc: "Prefix of the topics that persistent queries create without KAFKA_TOPIC."},
 		on("ksql.create.or.replace.enabled", "Whether CREATE OR REPLACE is allowed."),
 		{Name: "ksql.new.query.planner.enabled", Kind: service.Bool, Default: "false", Doc: "Whether a persistent query may omit its key columns from the SELECT list."},
-		{Name: Rules, OneOf: []string{"", "ksqldb", StandardRules}, Doc: "Rules for NULL, division, aggregates and functions: ksqldb or standard. The default is standard for PostgreSQL clients, and otherwise ksqldb. A persistent query keeps the rules that it was created with."},
+		{Name: Rules, OneOf: []string{"", KsqlDBRules, StandardRules},
+			Doc: "Rules for NULL, division, aggregates and functions: standard or ksqldb. The default is standard, " +
+				"except in strict mode. A persistent query keeps the rules that it was created with."},
 		on(PushDown, "Whether conditions of WHERE on one stream are also applied before its joins. A persistent query keeps the value that it was created with."),
 		on(ExactIntegers, "Whether it is a failure if an integer cannot hold the fraction of a JSON number or an element in the cast of a container, or if a DOUBLE overflows. Dates such as 20240101 in JSON text, and Avro dates, are then never read as milliseconds. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
 		on(ExactResults, "Whether a statement is rejected if it could not retract the rows of a table, or if its stream-table join could differ after a backlog. With false, and in strict mode, it succeeds with a warning. With false, an aggregation or a ranking over a table also skips an update that it cannot write, instead of failing."),
-		{Name: "ksql.timestamp.throw.on.invalid", Kind: service.Bool, Default: "false", Doc: "Whether a record without a valid timestamp makes its query fail, instead of being skipped."},
+		{Name: "ksql.timestamp.throw.on.invalid", Kind: service.Bool, Default: "false",
+			Doc: "Whether a record without a valid timestamp also stops a query that skips bad records, " +
+				"or that has a dead letter topic."},
 		on(Watermarks, "Whether windows and joins wait for all partitions, so that a backlog makes no record late. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
 		{Name: PartitionIdle, Kind: service.Millis, Default: "30000", Doc: "How long a partition that was read to its end must stay silent before watermarks stop waiting for it. Its later records may be late."},
-		{Name: Repartition, Kind: service.Bool, Default: "false", Doc: "Whether a query assumes nothing about the partitions of its sources' keys. Use it for topics that have gained partitions or come from another partitioner. In a table, the update with the latest timestamp then wins."},
+		{Name: Repartition, OneOf: []string{"", "true", "false"},
+			Doc: "Whether a query repartitions its sources before it joins, groups or stores their rows. " +
+				"By default, it repartitions the sources that no query writes. With false, it expects keys where " +
+				"Kafka's default partitioner puts them. With true, it repartitions all sources, and the update " +
+				"of a table with the latest timestamp wins."},
 		on(VaryingKeys, "Whether a query repartitions a source in which equal keys can have different bytes. "+
 			"Use false if all producers encode each key in the same way. "+
 			"A persistent query keeps the value that it was created with."),

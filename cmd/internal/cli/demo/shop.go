@@ -43,7 +43,7 @@ const orderSchema = `{"type": "record", "name": "Order", "namespace": "shop", "f
 const queries = `SET 'auto.offset.reset' = 'earliest';
 CREATE STREAM orders (store STRING KEY) WITH (KAFKA_TOPIC = 'orders', VALUE_FORMAT = 'AVRO');
 CREATE TABLE revenue WITH (KAFKA_TOPIC = 'revenue') AS
-  SELECT store, COUNT(*) AS sales, SUM(cents) AS cents FROM orders GROUP BY store;
+  SELECT store, COUNT(*) AS sales, CAST(SUM(cents) AS BIGINT) AS cents FROM orders GROUP BY store;
 CREATE STREAM shipments WITH (KAFKA_TOPIC = 'shipments') AS
   SELECT store, id, product, quantity, delivery FROM orders WHERE delivery <> 'pickup';`
 

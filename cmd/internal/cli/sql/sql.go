@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,7 +39,10 @@ func importCommand(a *clikit.App) *cobra.Command {
 
 The command reads ksqlDB's command topic and prints a script that recreates what
 still exists. It never writes to that topic. Stop the ksqlDB servers before you
-run the script with --execute, or both systems write to the same topics.`,
+run the script with --execute, or both systems write to the same topics.
+
+The queries keep ksqlDB's rules. The script starts with a list of the queries
+whose results can differ from those of the standard rules.`,
 	}
 	c.Flags().StringVar(&serviceID, "service-id", "default_", "ksql.service.id of the ksqlDB cluster")
 	c.Flags().BoolVar(&execute, "execute", false, "run the script on the SQL server instead of printing it")
@@ -48,6 +52,8 @@ run the script with --execute, or both systems write to the same topics.`,
 		defer cancel()
 		script, err := sql.Import(ctx, a.Dial, serviceID)
 		if err == nil && execute {
+			summary, _, _ := strings.Cut(script, "\n\n")
+			_, _ = fmt.Fprintln(a.Err, summary) // a note must not prevent the import
 			return run(a, address, script)
 		}
 		return a.Print(map[string]string{"script": script}, err, func() error {

@@ -1,0 +1,97 @@
+package exec
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/moldau/moldau/sql/internal/ast"
+	"github.com/moldau/moldau/sql/internal/plan"
+	"github.com/moldau/moldau/sql/internal/setting"
+	"github.com/moldau/moldau/streams"
+)
+
+// expressionError marks the failure of an expression that has stopped a query.
+type expressionError struct{ error }
+
+func (e expressionError) Unwrap() error { return e.error }
+
+// misplacedError is the name of a topic with a key that a join does not find in its partition.
+type misplacedError string
+
+func (topic misplacedError) Error() string {
+	return "a key of the topic " + string(topic) + " is not in the partition that Kafka's default partitioner " +
+		"chooses, so the join would miss rows"
+}
+
+// Stopped is the error of a query that a record has stopped.
+type Stopped struct {
+	Record string // the position of the record
+	Cause  error  // it can quote the record
+	Remedy string // how to continue
+}
+
+func (s Stopped) Error() string {
+	return fmt.Sprintf("the query stopped at %s: %v. %s", s.Record, s.Cause, s.Remedy)
+}
+
+func (s Stopped) Unwrap() error { return s.Cause }
+
+// Explain returns a Stopped if a record caused the error of a run, and otherwise that error.
+func (t *Topology) Explain(err error) error {
+	f, failed := errors.AsType[streams.Failure](err)
+	if !failed {
+		return err
+	}
+	s := Stopped{Record: "a buffered row", Cause: f.Err, Remedy: t.remedy(f)}
+	if m := f.Message; m.Offset >= 0 {
+		s.Record = fmt.Sprintf("the record %s-%d at offset %d", m.Topic, m.Partition, m.Offset)
+	}
+	stop, isStop := errors.AsType[stopError](f.Err)
+	if isStop { // omit the traces of the panic
+		s.Cause = stop.error
+	}
+	switch {
+	case s.Remedy != "":
+		return s
+	case isStop && f.Stage == "process":
+		return s.Cause
+	}
+	return err
+}
+
+// remedy returns how a query can continue after a failure, or "".
+func (t *Topology) remedy(f streams.Failure) string {
+	const corrected = "The query continues without a loss when the cause is corrected."
+	hard := errors.As(f.Err, new(stopError))
+	switch {
+	case t.plan.Mode != plan.Persistent && (hard || !canSkip(f)):
+		return ""
+	case t.plan.Mode != plan.Persistent:
+		return "To skip such records, precede the query with: SET '" + setting.BadRecords + "'='skip';"
+	case errors.As(f.Err, new(misplacedError)):
+		return "Create the query again, after SET '" + setting.Repartition + "'='true'. " +
+			"If all joined topics have the same partitioner, run: " + t.resume("MISPLACED_KEYS", "ignore")
+	case errors.As(f.Err, new(expressionError)):
+		return "Correct the query with CREATE OR REPLACE, which continues at that record. " +
+			t.choices("continue without the value")
+	case hard || !t.maySkip(f) || !canSkip(f):
+		return corrected
+	case f.Stage == "decode":
+		return t.choices("skip them")
+	}
+	return corrected + " " + t.choices("skip them")
+}
+
+// choices returns the statements by which a persistent query gets past its bad records.
+func (t *Topology) choices(skipping string) string {
+	topic := t.plan.Sources[0].Topic
+	if t.plan.Sink != nil {
+		topic = t.plan.Sink.Topic
+	}
+	return "To keep such records in a dead letter topic, run: " + t.resume("DEAD_LETTER_TOPIC", topic+"-dead-letters") +
+		" To " + skipping + ", run: " + t.resume("BAD_RECORDS", setting.Skip)
+}
+
+func (t *Topology) resume(property, value string) string {
+	return fmt.Sprintf("RESUME %s WITH (%s=%s);", ast.QuoteName(t.query), property, ast.QuoteString(value))
+}
