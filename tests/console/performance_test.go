@@ -158,7 +158,8 @@ func TestTraceQuery(t *testing.T) {
 	for range 10 {
 		replaced = "REGEXP_REPLACE(" + replaced + ", '([a-z])([a-z])', '$2$1')"
 	}
-	run("CREATE STREAM costly AS SELECT LEN(" + replaced + ") AS n FROM pages;")
+	// PostgreSQL's function would replace only the first match.
+	run("SET 'moldau.sql.rules'='ksqldb'; CREATE STREAM costly AS SELECT LEN(" + replaced + ") AS n FROM pages;")
 	b.until("the spike", `(([broker, console, sql]) => sql > 15 && sql > 2 * Math.max(broker, console))(`+legend("cpu")+`.match(/[\d.]+%/g).map(parseFloat))`)
 
 	b.mouse(input.DispatchMouseEventTypeMousePressed, "cpu", 0.85)

@@ -17,7 +17,8 @@ func (b *tab) runSQL(text string) {
 // TestSQL uses the editor and the graph, and checks that SQL obeys masks and the read-only setting.
 func TestSQL(t *testing.T) {
 	n := node.Start(t, node.Options{Flags: []string{"--set", "group.initial.rebalance.delay.ms=0"}})
-	server := "moldau.console.sql.url=" + node.Service(t, "sql", n.Kafka, "ksql.streams.default.dsl.store=in_memory")
+	settings := []string{"ksql.streams.default.dsl.store=in_memory", "moldau.sql.bad.records=skip"}
+	server := "moldau.console.sql.url=" + node.Service(t, "sql", n.Kafka, settings...)
 	b := open(t, node.Service(t, "console", n.Kafka, append(quickConsole(), server)...))
 	b.visit("sql")
 	b.fill("Where new queries start", "earliest")
