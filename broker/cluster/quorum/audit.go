@@ -107,7 +107,7 @@ func (c *clocks) auditHeard(broker int32, since clock.Mono) {
 func (l *loop) auditQueues() {
 	queued := len(l.parked)
 	if o := l.leadership; o != nil {
-		queued += len(o.waiting) + len(o.propagating) + len(o.unconfirmed)
+		queued += len(o.waiting) + len(o.propagating) + len(o.unconfirmed) + len(o.elections)
 		for _, w := range o.waiting {
 			if key := kmsg.Key(w.req.Key()); key == kmsg.ControllerRegistration || key == kmsg.UnregisterController {
 				queued--

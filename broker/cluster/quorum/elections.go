@@ -26,15 +26,13 @@ func (l *loop) releaseElections() {
 	}
 	var kept []awaitedElections
 	for _, e := range l.leadership.elections {
-		if e.after < l.feed.next {
+		committed := e.after < l.feed.next
+		if committed {
 			e.pending = e.pending.Settle(l.cfg.Holder.Load())
 		}
-		if len(e.pending) > 0 && l.cfg.Clock.Mono() < e.until {
+		if !committed || (len(e.pending) > 0 && l.cfg.Clock.Mono() < e.until) {
 			kept = append(kept, e)
 			continue
-		}
-		if e.after >= l.feed.next { // the plans may never be committed
-			e.resp = controller.NotController(e.req)
 		}
 		e.pending.TimeOut()
 		e.reply(e.resp)
