@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -33,6 +34,7 @@ type App struct {
 	pacer         atomic.Pointer[pacer] // of the current session
 	threads       threads
 	misplacements misplacements
+	restores      restores
 	// creating is held while a client is created. The clients share the options in Config.Client, and
 	// franz-go writes to the list in a kgo.ProducerBatchCompression option.
 	creating sync.Mutex
@@ -52,6 +54,8 @@ type App struct {
 	stopErr   error           // makes Run return
 	globals   map[string]engine.KV
 	state     string
+	// groupRevision is the oldest revision of the instances, as of the last assignment.
+	groupRevision int
 }
 
 // NewApp returns an instance of the application. The instance does nothing until Run is called.
@@ -121,6 +125,14 @@ func (a *App) counts() map[string]int32 { return a.shape.Load().counts }
 // error if a record fails and Config.OnFailure does not handle the failure, or if the topology does
 // not match its topics.
 func (a *App) Run(ctx context.Context) error {
+	if a.cfg.Stores == nil {
+		stores := &memoryStores{account: a.cfg.Memory.Open(budget.Buffers)}
+		defer stores.account.Close()
+		a.cfg.Stores = stores.open
+		defer func() { a.cfg.Stores = nil }()
+	}
+	a.restores.open(a.cfg.Memory)
+	defer a.restores.account.Close()
 	err := a.run(ctx)
 	a.mu.Lock()
 	a.state = "stopped"
@@ -249,7 +261,7 @@ func whileRunning(ctx context.Context, err error) error {
 func (a *App) applyAssignment(o assignmentInfo, tasks map[string]bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.ours = tasks
+	a.ours, a.groupRevision = tasks, o.Revision
 	a.hosts, a.warmup, a.rejoin = o.Hosts, o.Warmup, o.Again
 	if o.Error != "" {
 		a.stopErr = permanent{errors.New(o.Error)}

@@ -27,8 +27,12 @@ type subscriptionInfo struct {
 	Writes   string            `json:"writes,omitempty"`  // earlier releases omit it
 	Layouts  map[string]string `json:"layouts,omitempty"` // earlier releases omit it
 	// Topics is for tools. Instances do not compare it.
-	Topics *streamsinfo.Topics `json:"topics,omitempty"`
+	Topics   *streamsinfo.Topics `json:"topics,omitempty"`
+	Revision int                 `json:"revision,omitempty"`
 }
+
+// revision06 is the revision of an instance that can continue an engine.Job. Version 0.5.0 sends no revision.
+const revision06 = 1
 
 // assignmentInfo is the user data that an instance receives with its partitions.
 type assignmentInfo struct {
@@ -39,6 +43,8 @@ type assignmentInfo struct {
 	// Again makes all members rejoin immediately. A task that moves is revoked in one rebalance and
 	// assigned to its new owner in the next.
 	Again bool `json:"again,omitempty"`
+	// Revision is the oldest revision of the members.
+	Revision int `json:"revision,omitempty"`
 }
 
 func (b *balancer) ProtocolName() string { return streamsinfo.Protocol }
@@ -54,7 +60,10 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 		p.Topic, p.Partitions = topic, current[topic]
 		meta.OwnedPartitions = append(meta.OwnedPartitions, p)
 	}
-	info := subscriptionInfo{b.a.cfg.Advertise, b.a.warmTasks(), b.a.fingerprint, b.a.writes, b.a.layouts, reportedTopics(b.a.built)}
+	info := subscriptionInfo{
+		Address: b.a.cfg.Advertise, Warm: b.a.warmTasks(), Topology: b.a.fingerprint, Writes: b.a.writes,
+		Layouts: b.a.layouts, Topics: reportedTopics(b.a.built), Revision: revision06,
+	}
 	meta.UserData, _ = json.Marshal(info) // every field has a JSON form
 	return meta.AppendTo(nil)
 }
@@ -88,6 +97,7 @@ func (b *balancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.G
 // Balance is called on the group leader.
 func (b *balancer) Balance(c *kgo.ConsumerBalancer, _ map[string]int32) kgo.IntoSyncAssignment {
 	var members []member
+	revision := revision06
 	addresses, incompatible := map[string]string{}, map[string]string{} // by member id; the latter holds how a member's topology differs
 	c.EachMember(func(m *kmsg.JoinGroupResponseMember, meta *kmsg.ConsumerMemberMetadata) {
 		var h subscriptionInfo
@@ -98,6 +108,7 @@ func (b *balancer) Balance(c *kgo.ConsumerBalancer, _ map[string]int32) kgo.Into
 			incompatible[m.MemberID] = how
 			return
 		}
+		revision = min(revision, h.Revision)
 		one := member{id: m.MemberID, warm: h.Warm}
 		for _, owned := range meta.OwnedPartitions {
 			for _, p := range owned.Partitions {
@@ -131,7 +142,9 @@ func (b *balancer) Balance(c *kgo.ConsumerBalancer, _ map[string]int32) kgo.Into
 	plan.AdjustCooperative(c)
 	again := moves(members, active)
 	for _, m := range members {
-		infos[m.id] = assignmentInfo{Standby: standby[m.id], Warmup: warmup[m.id], Hosts: hosts, Again: again}
+		infos[m.id] = assignmentInfo{
+			Standby: standby[m.id], Warmup: warmup[m.id], Hosts: hosts, Again: again, Revision: revision,
+		}
 	}
 	return planWithInfo{plan, infos}
 }

@@ -83,6 +83,7 @@ func (s *session) awaitProcessed(ctx context.Context, sub *engine.Sub, every tim
 		if err != nil {
 			return err
 		}
+		committed = slices.DeleteFunc(committed, engine.Offset.Pending)
 		probe := time.Since(probed) >= gapTimeout
 		if probe {
 			probed = time.Now()

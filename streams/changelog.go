@@ -2,9 +2,11 @@ package streams
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,8 +23,8 @@ const (
 	// logBytesMax is the maximum number of bytes of one changelog in a fetch response.
 	logBytesMax = 4 << 20
 	// A store that is far behind buffers up to gatherBytesMax of its changelog and applies it in
-	// one write, which is much cheaper on disk. All stores of an instance share gatheredBytesMax.
-	gatherBytesMax, gatheredBytesMax = 64 << 20, 256 << 20
+	// one write, which is much cheaper on disk.
+	gatherBytesMax = 64 << 20
 	// recordBytes is the memory overhead of a buffered record, excluding its key and value.
 	recordBytes = 128
 	// logWait is how long a leader holds a fetch while there are no new records.
@@ -60,6 +62,7 @@ type changelog struct {
 	end           int64 // includes uncommitted records
 	goal          int64 // end offset when reading started; -1 if unknown
 	short         shortfall
+	expansion     int // the memory for each byte of the last response, or 0
 }
 
 // changelogs returns a reader for the changelogs. It reuses the previous reader, which stopped at
@@ -148,6 +151,14 @@ func (x *changelogs) applied() (n int64) {
 	return n
 }
 
+// fetched returns the sum of the offsets up to which the changelogs are read.
+func (x *changelogs) fetched() (n int64) {
+	for _, l := range x.logs {
+		n += l.next
+	}
+	return n
+}
+
 // read fetches from the leaders once and applies the records. A leader that has no new records
 // holds the fetch.
 func (x *changelogs) read(ctx context.Context) error {
@@ -187,7 +198,9 @@ func (x *changelogs) read(ctx context.Context) error {
 	for _, l := range x.logs {
 		behind += max(0, l.end-l.applied)
 	}
-	x.r.behind.Store(behind)
+	if x.r.behind.Swap(behind) > warmLenMax && behind <= warmLenMax {
+		x.r.a.restores.account.Reset() // other stores that are behind ask again
+	}
 	_, known := x.left()
 	x.r.known.Store(known)
 	return errors.Join(errs...)
@@ -232,9 +245,11 @@ func (x *changelogs) lookUp(ctx context.Context) error {
 func (x *changelogs) fetch(ctx context.Context, leader int32, logs []*changelog, wait time.Duration) error {
 	req := kmsg.NewPtrFetchRequest()
 	req.IsolationLevel, req.MinBytes, req.MaxWaitMillis = committed, 1, int32(wait.Milliseconds())
+	share := x.r.a.restoreBytes()
 	for _, l := range logs {
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = l.partition, l.next, logBytesMax
+		p.Partition, p.FetchOffset = l.partition, l.next
+		p.PartitionMaxBytes = int32(min(max(share/l.weight(), fetchBytesMin), logBytesMax))
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != l.spec.Topic {
 			t := kmsg.NewFetchRequestTopic()
 			t.Topic, t.TopicID = l.spec.Topic, l.id
@@ -280,9 +295,17 @@ func (x *changelogs) retryLeaders(ctx context.Context, err error, logs ...*chang
 // are no records only if the request was for this changelog alone. A response for several
 // changelogs may have been full.
 func (x *changelogs) handlePartition(ctx context.Context, l *changelog, whole *kmsg.FetchResponse, resp *kmsg.FetchResponseTopicPartition, alone bool) error {
-	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
-		Offset: l.next, IsolationLevel: kgo.ReadCommitted(), Topic: l.spec.Topic, Partition: l.partition,
-	}, resp, kgo.DefaultDecompressor(), nil)
+	release := func() {}
+	if len(resp.RecordBatches) > 0 {
+		var err error
+		release, err = x.r.a.cfg.Memory.Acquire(ctx, len(resp.RecordBatches)*l.weight())
+		if err != nil {
+			return err
+		}
+		release = sync.OnceFunc(release)
+		defer release()
+	}
+	found, next := l.decode(resp)
 	switch {
 	case errors.Is(found.Err, kerr.OffsetOutOfRange):
 		return x.seekStart(ctx, l)
@@ -291,6 +314,7 @@ func (x *changelogs) handlePartition(ctx context.Context, l *changelog, whole *k
 	}
 	promised := x.committedEnds[endNoteName(l.id)]
 	if max(l.next, resp.HighWatermark) < promised {
+		release() // the backoff needs no memory
 		if l.short.lasts(time.Now()) {
 			return permanent{x.r.a.tooShort(l, resp.HighWatermark, promised)}
 		}
@@ -315,7 +339,7 @@ func (x *changelogs) handlePartition(ctx context.Context, l *changelog, whole *k
 		l.goal = max(l.end, promised)
 	}
 	far := next+warmLenMax < min(l.goal, resp.LastStableOffset)
-	if next == l.applied || far && l.gatheredBytes < x.r.a.gatherBytes() {
+	if next == l.applied || far && l.gatheredBytes < x.r.a.restoreBytes() {
 		return nil
 	}
 	messages := l.gathered
@@ -323,24 +347,25 @@ func (x *changelogs) handlePartition(ctx context.Context, l *changelog, whole *k
 		return fmt.Errorf("restore %s: %w", l.spec.Name, err)
 	}
 	l.applied, l.gathered, l.gatheredBytes = next, nil, 0
-	if far {
-		l.gathered = make([]engine.Message, 0, len(messages)+len(messages)/4)
-	}
 	return nil
 }
 
-// gatherBytes returns how many bytes of its changelog one store may buffer.
-func (a *App) gatherBytes() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	stores := 1
-	for _, r := range a.replicas { //det:ok a sum
-		if r.behind.Load() > warmLenMax {
-			stores += len(r.sub.Stores)
-		}
+// decode returns the committed records of a response, and the offset after them.
+func (l *changelog) decode(resp *kmsg.FetchResponseTopicPartition) (kgo.FetchPartition, int64) {
+	expanded := 0
+	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		Offset: l.next, IsolationLevel: kgo.ReadCommitted(), Topic: l.spec.Topic, Partition: l.partition,
+	}, resp, kgo.DefaultDecompressor(), func(batch kgo.FetchBatchMetrics) {
+		expanded += batch.UncompressedBytes + batch.NumRecords*fetchedRecordBytes
+	})
+	if expanded > 0 {
+		l.expansion = 1 + expanded/len(resp.RecordBatches)
 	}
-	return min(gatherBytesMax, gatheredBytesMax/stores)
+	return found, next
 }
+
+// weight returns the memory that each fetched byte is expected to need.
+func (l *changelog) weight() int { return cmp.Or(l.expansion, expansionInitial) }
 
 // seekStart moves to the log start offset of a changelog whose next record was deleted. This
 // happens to old windows.

@@ -137,6 +137,7 @@ func (s *session) commitAll(ctx context.Context) error {
 		return err
 	}
 	s.worked = false
+	defer s.memory.settled()
 	select {
 	case s.didCommit <- struct{}{}:
 	default:

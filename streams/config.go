@@ -65,6 +65,12 @@ type Config struct {
 	// Stores opens one partition of a state store. If it is nil, state is kept in memory. Package
 	// streams/disk provides persistent stores.
 	Stores func(app, store string, partition int32) (KV, error)
+	// Memory is the budget that the application shares with the other applications of the process. If it is set,
+	// stores in memory count against it. By default, the application has its own result of NewMemory.
+	Memory *Memory
+	// MayRollBack keeps the committed state readable by version 0.5.0. Each window, and each update that many rows
+	// reference, must then fit into the budget as a whole.
+	MayRollBack bool
 	// Standbys is the number of standby replicas of each task (num.standby.replicas).
 	Standbys int
 	// Advertise is the host:port at which other instances reach this instance's Handler
@@ -102,8 +108,11 @@ func (c *Config) defaults(app string) {
 		c.CommitEvery = 100 * time.Millisecond
 	}
 	c.IdleEvery = min(c.IdleEvery, idleEveryMax)
-	if c.Stores == nil {
+	if c.Stores == nil && c.Memory == nil {
 		c.Stores = func(string, string, int32) (KV, error) { return engine.NewMemory(), nil }
+	}
+	if c.Memory == nil {
+		c.Memory = NewMemory()
 	}
 	if c.HTTP == nil {
 		c.HTTP = httpclient.New(httpclient.Options{Direct: true, Redirects: httpclient.FollowReads, Timeout: 10 * time.Second})

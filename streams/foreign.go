@@ -106,12 +106,23 @@ func JoinForeign[K, L, F, R, O any](l Table[K, L], r Table[F, R], name string, k
 	keep.sink = responses
 	b.copartition(keep, r.p.n)
 	then(r.p, &port[K, change[O]]{n: keep}, func(task *engine.Task, _ func(rec[K, change[O]])) func(rec[F, change[R]]) {
-		store := task.Store(name + "-subscriptions")
-		return func(c rec[F, change[R]]) {
-			from := frame(encode(task, r.key, c.key), nil)
-			for subscriber, hash := range store.Range(from, after(from)) {
-				respond(task, responses, subscriber[len(from):], hash[8:], c.time, c.value.has, func() []byte { return encode(task, rightValue, c.value.new) })
+		x := &responder{task: task, store: task.Store(name + "-subscriptions"), topic: responses}
+		get := r.get(task)
+		x.row = func(key []byte) []byte {
+			v, _, ok := get(decode(task, r.key, key), latest)
+			if !ok {
+				return nil
 			}
+			return encode(task, rightValue, v)
+		}
+		x.job = task.NewJob(keep.id, name+"-subscriptions", x.resume)
+		return func(c rec[F, change[R]]) {
+			x.update(encode(task, r.key, c.key), nil, c.time, func() []byte {
+				if !c.value.has {
+					return nil
+				}
+				return encode(task, rightValue, c.value.new)
+			})
 		}
 	})
 

@@ -26,7 +26,7 @@ func (s Stream[K, V]) InOrder(name string) Stream[K, V] {
 	detachKey, detachValue := detach(key), detach(value)
 	s.p = &port[K, V]{n: n}
 	then(from, s.p, func(task *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
-		x := &sequencer{task: task, store: task.Store(name), count: task.Clock(name + "-sequence"), lead: 1}
+		x := newSequencer(task, n, 1)
 		x.forward = func(held engine.Message) {
 			kind := held.Value[0]
 			r := rec[K, V]{time: held.Time, nokey: held.Key == nil, null: kind == heldNull, remove: kind == heldRemoval}

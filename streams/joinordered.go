@@ -85,13 +85,14 @@ func (b *Builder) holdsBack(n *node) bool {
 // orderedLookup is the state of such a join in a task. The keys of replaced end with a time and a sequence
 // number.
 type orderedLookup struct {
-	task            *engine.Task
-	clock, sequence *int64
-	forgotten       *int64 // no record needs the rows that were replaced until this time
-	waiting         waitingRecords
-	replaced        *engine.Store
-	changedUntil    int64 // no row in replaced has a later time; see unread
-	join            func(held engine.Message)
+	task                  *engine.Task
+	clock, sequence       *int64
+	forgotten             *int64 // no record needs the rows that were replaced until this time
+	waiting               waitingRecords
+	replaced              *engine.Store
+	changedUntil          int64 // no row in replaced has a later time; see unread
+	releasing, forgetting *engine.Job
+	join                  func(held engine.Message)
 }
 
 // unread is the value of orderedLookup.changedUntil until the task has read the store.
@@ -121,7 +122,10 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 		x, get := &orderedLookup{task: task, sequence: task.Clock(waiting + "-sequence"), replaced: task.Store(replaced), changedUntil: unread}, t.get(task)
 		x.waiting = &waitingEntries{task.Store(waiting), x.keyOf}
 		if b.segmented {
-			x.waiting = &waitingSegments{segments: newSegments(task, task.Store(waiting), waitingSpanMs, task.Clock(waiting+"-segment"))}
+			sequence := task.Clock(waiting + "-segment")
+			segmented := &waitingSegments{segments: newSegments(task, task.Store(waiting), waitingSpanMs, sequence)}
+			task.AddCache(segmented)
+			x.waiting = segmented
 		}
 		lookUp := func(r rec[K, L], encoded []byte) {
 			var row R
@@ -145,7 +149,9 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 			}
 			lookUp(r, held.Key)
 		}
-		x.clock = b.clock(task, n, waiting, func(before int64) { x.release(before, *x.clock) }).now
+		x.releasing = task.NewJob(n.id, waiting, x.release)
+		x.forgetting = task.NewJob(n.id, replaced, x.deleteReplaced)
+		x.clock = b.clock(task, n, waiting, func(before int64) { x.releasing.Start(before, *x.clock) }).now
 		x.forgotten = task.Clock(replaced)
 		task.OnWatermark(n.id, n.keeps, x.forget)
 		task.AtEnd(n.id, func() { x.release(*x.clock, latest-1) })
@@ -229,15 +235,20 @@ func (x *orderedLookup) lastChange() int64 {
 
 // release joins the records with before < time <= now.
 func (x *orderedLookup) release(before, now int64) {
-	x.waiting.release(before, now, func(held engine.Message) {
+	x.waiting.release(x.releasing, before, now, func(held engine.Message) {
 		x.task.Release(held, func() { x.join(held) })
 	})
 }
 
 // forget deletes the rows that were replaced until now.
 func (x *orderedLookup) forget(now int64) {
-	for full := range x.replaced.Until(*x.forgotten+1, now+1) {
+	before := *x.forgotten
+	*x.forgotten = max(before, now)
+	x.forgetting.Start(before, now)
+}
+
+func (x *orderedLookup) deleteReplaced(before, now int64) {
+	for full := range x.forgetting.Consume(0, x.replaced, before+1, now+1) {
 		x.replaced.Expire(full)
 	}
-	*x.forgotten = max(*x.forgotten, now)
 }

@@ -1,9 +1,7 @@
 package streams
 
 import (
-	"cmp"
 	"encoding/binary"
-	"slices"
 	"time"
 
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -30,7 +28,7 @@ func (x *joinState) addPrompt(i int, key []byte, at int64, value []byte, from, t
 	x.active()
 	if before := *x.clock; at > before && x.byRecords {
 		*x.clock = at
-		x.release(before)
+		x.job.Complete(before, at) // its results precede those of the record
 	}
 	kept, oldest := at >= *own.clock-x.retention, max(from, *other.clock-x.retention)
 	if own.segments != nil {
@@ -55,53 +53,93 @@ func (x *joinState) addPrompt(i int, key []byte, at int64, value []byte, from, t
 		x.task.Late()
 	}
 	if x.byRecords {
-		x.expire(own, at)
+		x.expire(i, at)
 	}
 	return unmatched
 }
 
 // expire advances the clock of a side, and deletes the records whose retention has ended.
-func (x *joinState) expire(s *side, now int64) {
+func (x *joinState) expire(i int, now int64) {
+	s := &x.sides[i]
 	before := *s.clock
 	if now <= before {
 		return
 	}
-	*s.clock = now
 	if s.sweep.first(before, now) {
 		before = 0
 	}
-	for expired := range s.store.Until(floor(before-x.retention, s.spanMs), floor(now-x.retention, s.spanMs)) {
+	from, to := floor(before-x.retention, s.spanMs), floor(now-x.retention, s.spanMs)
+	for expired := range x.job.Consume(int64(i), s.store, from, to) {
 		s.store.Expire(expired)
+	}
+	if !x.job.Pending() {
+		*s.clock = now
 	}
 }
 
+// passUnmatched is the pass of release for the time 0. The earlier passes are those of expire.
+const passUnmatched = 2
+
 // release emits, in time order, the unmatched records whose windows the clock has just passed.
-func (x *joinState) release(before int64) {
-	type closed struct {
-		side *side
-		held engine.Message
-	}
-	if x.sweep.first(before, *x.clock) {
+func (x *joinState) release(before, now int64) {
+	if x.sweep.first(before, now) {
 		before = 0
 	}
-	var all []closed
 	for i := range x.sides {
-		s := &x.sides[i]
 		if !x.byRecords {
-			x.expire(s, *x.clock)
-		}
-		if s.unmatched == nil {
-			continue
-		}
-		for full := range s.unmatched.Until(before-s.reach-x.grace, *x.clock-s.reach-x.grace) {
-			held := unpack(s.unmatched.Get(full))
-			held.Key = full[:len(full)-12]
-			all = append(all, closed{s, held})
-			s.unmatched.Expire(full)
+			x.expire(i, now)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b closed) int { return cmp.Compare(a.held.Time, b.held.Time) })
-	for _, c := range all {
-		x.task.Release(c.held, func() { c.side.end(c.held.Key, c.held.Time, c.held.Value) })
+	resumed, _ := x.job.Pass()
+	for at := resumed - passUnmatched; !x.job.Pending(); at++ {
+		at = x.firstUnmatched(at, before, now)
+		if at == latest {
+			return
+		}
+		for i := range x.sides {
+			x.releaseAt(&x.sides[i], at, before, now)
+		}
+	}
+}
+
+// closing returns the times of a side's unmatched records whose windows close between two values of the clock.
+func (x *joinState) closing(s *side, before, now int64) (from, to int64) {
+	if s.unmatched == nil {
+		return 0, 0
+	}
+	return before - s.reach - x.grace, now - s.reach - x.grace
+}
+
+// firstUnmatched returns the earliest time from first on at which a side has a record to release, or latest.
+func (x *joinState) firstUnmatched(first, before, now int64) int64 {
+	at := int64(latest)
+	for i := range x.sides {
+		s := &x.sides[i]
+		from, to := x.closing(s, before, now)
+		if from >= to {
+			continue
+		}
+		for full := range s.unmatched.Until(max(first, from), min(at, to)) {
+			at = timeAt(full[len(full)-12:])
+			break
+		}
+	}
+	return at
+}
+
+// releaseAt emits the unmatched records of a side that have one timestamp.
+func (x *joinState) releaseAt(s *side, at, before, now int64) {
+	from, to := x.closing(s, before, now)
+	if at < from || at >= to {
+		return
+	}
+	for full := range s.unmatched.Until(at, at+1) {
+		if x.job.StopBefore(passUnmatched + at) {
+			return
+		}
+		held := unpack(s.unmatched.Get(full))
+		held.Key = full[:len(full)-12]
+		s.unmatched.Expire(full)
+		x.task.Release(held, func() { s.end(held.Key, held.Time, held.Value) })
 	}
 }

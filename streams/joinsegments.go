@@ -60,16 +60,24 @@ type foundSegments struct {
 	entries     []engine.Entry
 }
 
-func newSegments(task *engine.Task, store *engine.Store, spanMs int64, sequence *int64) segments {
-	return segments{task: task, store: store, spanMs: spanMs, sequence: sequence, commits: -1}
+func newSegments(task *engine.Task, store *engine.Store, spanMs int64, sequence *int64) *segments {
+	s := &segments{task: task, store: store, spanMs: spanMs, sequence: sequence, commits: -1}
+	task.AddCache(s)
+	return s
 }
+
+// Bytes implements engine.Cache.
+func (s *segments) Bytes() int { return s.foundBytes }
+
+// Drop implements engine.Cache.
+func (s *segments) Drop() { s.found, s.foundBytes = nil, 0 }
 
 // follow starts new segments after a commit, so that the changelog gets each record once.
 func (s *segments) follow() {
 	if s.commits != s.task.Commits {
 		s.commits, s.bytesMax = s.task.Commits, min(segmentBytesMax, s.task.Room(s.store.Spec.Topic))
 		*s.sequence++
-		s.found, s.foundBytes = nil, 0
+		s.Drop()
 	}
 }
 

@@ -131,11 +131,12 @@ type joinState struct {
 	wait             int64  // a record is late if its timestamp is this far behind the clock
 	sides            [2]side
 	sweep            sweep
-	byRecords        bool   // see eventClock
-	newest           int64  // the latest timestamp since the task was opened
-	active           func() // see engine.Task.WhenIdle
-	prompt           bool   // see joinprompt.go
-	grace, retention int64  // only if prompt is set
+	job              *engine.Job // runs close or release
+	byRecords        bool        // see eventClock
+	newest           int64       // the latest timestamp since the task was opened
+	active           func()      // see engine.Task.WhenIdle
+	prompt           bool        // see joinprompt.go
+	grace, retention int64       // only if prompt is set
 }
 
 // matcher joins the current record with a stored record, and reports whether the two match.
@@ -153,10 +154,12 @@ func (w JoinWindow) lag(outer, prompt bool) int64 {
 }
 
 func (x *joinState) init(n *node, stores [2]string, w JoinWindow) {
-	advanced, prompt := x.close, x.b.likeKafka || w.eager
+	run, prompt := x.close, x.b.likeKafka || w.eager
 	if prompt {
-		x.prompt, x.grace, x.retention, advanced = true, w.grace, w.before+w.after+max(w.grace, w.retention), x.release
+		x.prompt, x.grace, x.retention, run = true, w.grace, w.before+w.after+max(w.grace, w.retention), x.release
 	}
+	x.job = x.task.NewJob(n.id, n.name, run)
+	advanced := func(before int64) { x.job.Start(before, *x.clock) }
 	x.active = x.task.WhenIdle(n.name, w.idle, advanced)
 	x.byRecords = x.b.clock(x.task, n, n.name, func(before int64) {
 		x.active()
@@ -174,7 +177,7 @@ func (x *joinState) init(n *node, stores [2]string, w JoinWindow) {
 		}
 		if s := &x.sides[i]; w.segmented {
 			s.spanMs += (w.before + w.after) / spansPerWindow
-			s.segments = new(newSegments(x.task, s.store, s.spanMs, x.sequence))
+			s.segments = newSegments(x.task, s.store, s.spanMs, x.sequence)
 		}
 	}
 }
@@ -221,7 +224,7 @@ func (x *joinState) add(i int, key []byte, at int64, value []byte, from, to int6
 		own.unmatched.Insert(full, stamped(at, engine.EncodeHeaders(x.b.heldHeaders(x.task))))
 	}
 	if *x.clock > before {
-		x.close(before)
+		x.job.Start(before, *x.clock)
 	}
 	return false
 }
@@ -245,15 +248,15 @@ func (x *joinState) probe(other *side, key []byte, from, to int64, match matcher
 }
 
 // close removes the records that can no longer be matched.
-func (x *joinState) close(before int64) {
-	*x.closed = max(*x.closed, *x.clock-x.wait)
-	if x.sweep.first(before, *x.clock) {
+func (x *joinState) close(before, now int64) {
+	*x.closed = max(*x.closed, now-x.wait)
+	if x.sweep.first(before, now) {
 		before = 0
 	}
 	for i := range x.sides {
 		s := &x.sides[i]
 		behind := s.reach + x.wait
-		for full := range s.store.Until(before-behind, *x.clock-behind) {
+		for full := range x.job.Consume(int64(i), s.store, before-behind, now-behind) {
 			if s.unmatched != nil && s.unmatched.Get(full) != nil {
 				v, headers := s.store.Get(full), engine.DecodeHeaders(s.unmatched.Get(full)[8:])
 				s.unmatched.Expire(full)

@@ -14,7 +14,7 @@ type waitingRecords interface {
 	// hold adds a record whose time has not been released.
 	hold(m engine.Message)
 	// release calls join for the records with before < time <= now, ordered by time, key and arrival.
-	release(before, now int64, join func(held engine.Message))
+	release(job *engine.Job, before, now int64, join func(held engine.Message))
 }
 
 // What the first byte of a stored key says about the key of the record.
@@ -43,8 +43,8 @@ func (w *waitingEntries) hold(m engine.Message) {
 	w.store.Insert(w.keyOf(prefix, m.Time), pack(m))
 }
 
-func (w *waitingEntries) release(before, now int64, join func(engine.Message)) {
-	for full := range w.store.Until(before+1, now+1) {
+func (w *waitingEntries) release(job *engine.Job, before, now int64, join func(engine.Message)) {
+	for full := range job.Consume(0, w.store, before+1, now+1) {
 		held := unpack(w.store.Get(full))
 		if full[0] == withKey {
 			held.Key = full[1 : len(full)-12]
@@ -64,7 +64,7 @@ const waitingSpanMs = 100
 //
 //	record: length of the key plus 1, or 0 for null | length of the headers | key | headers | value
 type waitingSegments struct {
-	segments
+	*segments
 	sweep  sweep
 	record []byte
 	due    []dueRecord
@@ -86,16 +86,20 @@ func (w *waitingSegments) hold(m engine.Message) {
 	w.add(nil, m.Time, w.record)
 }
 
-func (w *waitingSegments) release(before, now int64, join func(engine.Message)) {
+func (w *waitingSegments) release(job *engine.Job, before, now int64, join func(engine.Message)) {
 	first := floor(before+1, waitingSpanMs)
 	if w.sweep.first(before, now) { // a crash can leave segments that were released but not deleted
 		first = 0
 	}
 	w.due = w.due[:0]
 	span := int64(-1)
-	for full := range w.store.Until(first, now+1) {
+	resumed, _ := job.Pass() // the pass of a span is its start
+	for full := range w.store.Until(max(first, resumed), now+1) {
 		if start := timeAt(full); start != span {
 			w.forward(join)
+			if job.StopBefore(start) {
+				return
+			}
 			span = start
 		}
 		matchSegment(engine.Entry{Key: full, Value: w.store.Get(full)}, before+1, now, w.collect)
@@ -139,3 +143,12 @@ func (w *waitingSegments) forward(join func(engine.Message)) {
 	clear(w.due)
 	w.due = w.due[:0]
 }
+
+// dueBytes is the size of a dueRecord.
+const dueBytes = 64
+
+// Bytes implements engine.Cache.
+func (w *waitingSegments) Bytes() int { return cap(w.due) * dueBytes }
+
+// Drop implements engine.Cache.
+func (w *waitingSegments) Drop() { w.due = nil }

@@ -167,11 +167,17 @@ func (a *App) catchUp(ctx context.Context) {
 			continue
 		}
 		wg.Go(func() {
+			turn, err := a.restores.enter(ctx)
+			if err != nil {
+				return // the task restores the rest
+			}
+			defer turn.leave()
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			x, err := r.changelogs()
 			if err == nil {
-				if err = r.catchUp(ctx, x); err != nil {
+				err = r.catchUp(ctx, x, turn.progressed)
+				if err != nil || len(copies) > restoresMax {
 					x.cl.Close()
 				} else {
 					r.followed = x // the next reader reuses the connections

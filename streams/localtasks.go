@@ -168,13 +168,9 @@ func (l *localTasks) commit() error {
 	return nil
 }
 
-// entryBytes is the memory overhead of a store entry, excluding its key and value.
-const entryBytes = 64
-
 func (l *localTasks) stateBytes() (n int) {
 	for _, kv := range l.stores {
-		entries, bytes := kv.Len()
-		n += entries*entryBytes + bytes
+		n += kv.Bytes()
 	}
 	return n
 }

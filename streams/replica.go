@@ -170,7 +170,7 @@ func (r *replica) stopFollowingLocked() {
 
 // restore updates the stores to the end of their changelogs. It reads at least up to the end
 // offsets that the last commit recorded.
-func (r *replica) restore(ctx context.Context, committedEnds map[string]int64) error {
+func (r *replica) restore(ctx context.Context, committedEnds map[string]int64, progressed func()) error {
 	if len(r.specs) == 0 {
 		return nil
 	}
@@ -180,7 +180,7 @@ func (r *replica) restore(ctx context.Context, committedEnds map[string]int64) e
 	}
 	defer x.cl.Close()
 	x.committedEnds = committedEnds
-	if err := r.catchUp(ctx, x); err != nil {
+	if err := r.catchUp(ctx, x, progressed); err != nil {
 		return err
 	}
 	ids := map[string][16]byte{}
@@ -193,11 +193,15 @@ func (r *replica) restore(ctx context.Context, committedEnds map[string]int64) e
 	return nil
 }
 
-func (r *replica) catchUp(ctx context.Context, x *changelogs) error {
+func (r *replica) catchUp(ctx context.Context, x *changelogs, progressed func()) error {
 	all, logged, began := int64(-1), time.Now(), x.applied()
 	for {
+		before := x.fetched()
 		if err := x.read(ctx); err != nil {
 			return err
+		}
+		if x.fetched() > before {
+			progressed()
 		}
 		left, known := x.left()
 		if known && all < 0 {
@@ -243,7 +247,7 @@ func (r *replica) follow(ctx context.Context) {
 
 func (a *App) openGlobal(ctx context.Context, spec *engine.StoreSpec) (*replica, error) {
 	r := &replica{a: a, name: spec.Name, specs: []*engine.StoreSpec{spec}, stores: map[string]engine.KV{spec.Name: engine.NewMemory()}}
-	return r, r.restore(ctx, nil)
+	return r, r.restore(ctx, nil, func() {})
 }
 
 func message(r *kgo.Record) engine.Message {

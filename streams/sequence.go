@@ -34,7 +34,7 @@ func (s Stream[K, V]) Sequence(name string, position func(V) (ms int64, tie []by
 	detachKey, detachValue := detach(key), detach(value)
 	s.p = &port[K, V]{n: n}
 	then(from, s.p, func(task *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
-		x := &sequencer{task: task, store: task.Store(name), count: task.Clock(name + "-sequence")}
+		x := newSequencer(task, n, 0)
 		x.forward = func(held engine.Message) {
 			r := rec[K, V]{value: decode(task, value, detachValue(held.Value)), time: held.Time, nokey: held.Key == nil}
 			if !r.nokey {
@@ -46,7 +46,7 @@ func (s Stream[K, V]) Sequence(name string, position func(V) (ms int64, tie []by
 		x.now = now
 		task.AtEnd(n.id, func() { x.release(*now, latest) })
 		quiet := task.Clock(name + "/quiet")
-		active := task.WhenIdle(name+"/quiet", max(1, b.idleMs/tieWaitShare), func(int64) { x.release(*now, *now+1) })
+		active := task.WhenIdle(name+"/quiet", max(1, b.idleMs/tieWaitShare), func(int64) { x.job.Start(*now, *now+1) })
 		return func(r rec[K, V]) {
 			if r.null {
 				out(r)
@@ -80,7 +80,14 @@ type sequencer struct {
 	now, count *int64
 	lead       int64 // 1 if it also forwards the records at the watermark itself
 	swept      sweep
+	job        *engine.Job // runs release
 	forward    func(held engine.Message)
+}
+
+func newSequencer(task *engine.Task, n *node, lead int64) *sequencer {
+	x := &sequencer{task: task, store: task.Store(n.name), count: task.Clock(n.name + "-sequence"), lead: lead}
+	x.job = task.NewJob(n.id, n.name, x.release)
+	return x
 }
 
 func (x *sequencer) hold(at int64, tie []byte, m engine.Message) {
@@ -100,12 +107,12 @@ func (x *sequencer) advanced(before int64) {
 			x.store.Expire(full)
 		}
 	}
-	x.release(before+x.lead, *x.now+x.lead)
+	x.job.Start(before+x.lead, *x.now+x.lead)
 }
 
 // release forwards the records whose positions have from <= time < to.
 func (x *sequencer) release(from, to int64) {
-	for full := range x.store.Until(from, to) {
+	for full := range x.job.Consume(0, x.store, from, to) {
 		held := unpack(x.store.Get(full))
 		x.store.Expire(full)
 		kind := held.Value[0]

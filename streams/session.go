@@ -13,15 +13,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
-// Limits on work in flight: records per poll, and bytes of uncommitted changes.
 const (
-	pollLenMax    = 10_000
-	dirtyBytesMax = 64 << 20
-	endTimeout    = 30 * time.Second
+	// pollLenMax is the maximum number of records of one poll.
+	pollLenMax = 10_000
+	endTimeout = 30 * time.Second
 	// stuckTimeout is how long a commit may block a rebalance. An instance that was evicted from
 	// the group blocks the consumers of its results for this long, because its transaction is open.
 	stuckTimeout = 250 * time.Millisecond
@@ -63,7 +63,10 @@ type session struct {
 	grown      atomic.Bool // there are new topics or partitions to read
 	lastCommit time.Time
 	bisection  bisection
-	late       bool // records are still queued because a commit was due
+	late       bool // work remains because a commit was due, or because a task has spent its allowance
+	memory     *workMemory
+	queues     queues
+	fetches    *fetchSizer
 	gaps       gaps
 	caughtUpAt map[*engine.Sub]*atomic.Int64 // see caughtUp
 	purged     time.Time
@@ -108,6 +111,11 @@ func (a *App) session(ctx context.Context) error {
 	s := &session{a: a, made: make(chan struct{}), ready: make(chan ready, len(a.taskNames(false))), ends: map[string]map[int32]int64{}, fresh: map[string]bool{}, caughtUpAt: map[*engine.Sub]*atomic.Int64{}}
 	s.topics, s.didCommit = topics, make(chan struct{}, 1)
 	s.results.done, s.changes.done = s.written, s.logged
+	s.memory, s.fetches = openWorkMemory(a.cfg.Memory), newFetchSizer(a.cfg.Memory)
+	s.queues.account = a.cfg.Memory.Open(budget.Buffers)
+	defer s.memory.close()
+	defer s.fetches.account.Close()
+	defer s.queues.account.Close()
 	a.pacer.Store(&s.pacer)
 	work, stop := context.WithCancel(ctx)
 	fresh := map[string][]int32{} // partitions added since the last completed rebalance; only the callbacks use it
@@ -119,7 +127,7 @@ func (a *App) session(ctx context.Context) error {
 		kgo.ConsumerGroup(a.plan().App), kgo.ConsumeTopics(topics...), kgo.Balancers(&balancer{a, &s.pacer}), kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		wake.Option(), kgo.KeepControlRecords(), kgo.RecordPartitioner(a.partitioner()), kgo.HeartbeatInterval(max(heartbeat, 2*a.cfg.IdleEvery)), kgo.SessionTimeout(sessionTimeout), kgo.MetadataMinAge(metadataAge), kgo.RebalanceTimeout(endTimeout), kgo.ProducerLinger(linger),
-		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of), kgo.WithPools(&fetchPool{}),
+		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of), kgo.WithPools(&fetchPool{}), kgo.WithHooks(s.fetches),
 		kgo.FetchMaxWait(max(min(max(a.cfg.CommitEvery, fetchWaitMin), fetchWaitMax), a.cfg.IdleEvery)),
 		kgo.AdjustFetchOffsetsFn(a.adjustStart),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { s.pacer.requestCommit() }),
@@ -198,6 +206,7 @@ func (s *session) loop(ctx context.Context) error {
 		if err := s.applyPause(ctx); err != nil {
 			return err
 		}
+		s.fetches.resize(s.cl)
 		s.fetchStarted()
 		if !s.worked {
 			s.pacer.awaitGroup(ctx)
@@ -225,8 +234,7 @@ func (s *session) loop(ctx context.Context) error {
 			return err
 		}
 		s.skipGaps(ctx)
-		s.throttle()
-		if s.worked && (s.bisection.limit > 0 || s.pacer.commitRequested() || time.Since(s.lastCommit) >= s.a.cfg.CommitEvery || s.dirty() > dirtyBytesMax) {
+		if s.worked && s.commitDue() {
 			err := s.commitAll(ctx)
 			if engine.IsTemporary(err) { // of a gathered record
 				err = s.retry(ctx, err)
@@ -235,11 +243,20 @@ func (s *session) loop(ctx context.Context) error {
 				return err
 			}
 		}
+		s.throttle()
+		s.memory.trim(s.running())
 		if !s.worked {
 			s.pacer.clearRequest()
 			s.cl.AllowRebalance()
 		}
 	}
+}
+
+func (s *session) commitDue() bool {
+	if s.memory.fit(s.dirty()) || s.mustUnqueue() {
+		return true
+	}
+	return s.bisection.limit > 0 || s.pacer.commitRequested() || time.Since(s.lastCommit) >= s.a.cfg.CommitEvery
 }
 
 // finalCommit commits the completed work before the instance stops.

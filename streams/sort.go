@@ -27,15 +27,20 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 		store, now, sequence, wait := task.Store(name), task.Clock(name), task.Clock(name+"-sequence"), grace.Milliseconds()
 		var swept sweep
 		closed := task.Clock(name + "/closed") // earlier timestamps were forwarded, possibly under a shorter grace period
+		var job *engine.Job
 		release := func(int64) {
-			before := *closed
-			*closed = max(before, *now-wait)
-			if *closed > before && swept.first(before, *closed) {
-				for full := range store.Until(0, before) { // forwarded before a crash, but not deleted
+			if before := *closed; *now-wait > before {
+				*closed = *now - wait
+				job.Start(before, *closed)
+			}
+		}
+		job = task.NewJob(n.id, name, func(before, until int64) {
+			if swept.first(before, until) {
+				for full := range job.Consume(0, store, 0, before) { // forwarded before a crash, but not deleted
 					store.Expire(full)
 				}
 			}
-			for full := range store.Until(before, *closed) {
+			for full := range job.Consume(1, store, before, until) {
 				held := unpack(store.Get(full))
 				held.Key = full[:len(full)-12]
 				store.Expire(full)
@@ -47,7 +52,7 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 					out(next)
 				})
 			}
-		}
+		})
 		clock := s.b.clock(task, n, name, release)
 		return func(r rec[K, V]) {
 			if r.nokey {

@@ -21,7 +21,7 @@ type task struct {
 	stats   engine.Stats     // as of the last commit
 	offsets []engine.Offset  // as of the last commit
 	ends    map[string]int64 // end offsets of the inputs, from the last fetch
-	full    map[string]bool  // inputs that are paused because their queues are full
+	flows   map[string]flow  // by input; see throttle
 	lost    bool             // the group may have reassigned the task since it was assigned here
 }
 
@@ -77,7 +77,8 @@ func (s *session) assigned(ctx context.Context, cl *kgo.Client, added map[string
 			fresh[name] = true
 			s.drop(name) // another instance owned it in between: the client reports only the first of several losses
 			restoring, cancel := context.WithCancel(ctx)
-			t := &task{name: name, replica: s.a.replicaOf(name), cancel: cancel, ends: map[string]int64{}, full: map[string]bool{}}
+			t := &task{name: name, replica: s.a.replicaOf(name), cancel: cancel}
+			t.ends, t.flows = map[string]int64{}, map[string]flow{}
 			s.a.mu.Lock()
 			s.a.tasks[name] = t
 			s.a.mu.Unlock()
@@ -107,6 +108,11 @@ func (s *session) assigned(ctx context.Context, cl *kgo.Client, added map[string
 }
 
 func (s *session) open(ctx context.Context, t *task) (*engine.Task, []engine.Offset, error) {
+	turn, err := s.a.restores.enter(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer turn.leave()
 	if err := t.replica.open(); err != nil {
 		return nil, nil, permanent{err}
 	}
@@ -114,7 +120,7 @@ func (s *session) open(ctx context.Context, t *task) (*engine.Task, []engine.Off
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := t.replica.restore(ctx, engine.Notes(offsets)); err != nil {
+	if err := t.replica.restore(ctx, engine.Notes(offsets), turn.progressed); err != nil {
 		return nil, nil, err
 	}
 	s.a.mu.Lock()
@@ -198,6 +204,7 @@ func (s *session) undo() error {
 	}
 	s.cl.SetOffsets(from)
 	s.merger = merger{}
+	s.memory.settled()
 	s.worked, s.late, s.bisection.done, s.bisection.sent = false, false, 0, 0
 	return nil
 }

@@ -19,10 +19,14 @@ type threads struct {
 
 // threadOf returns the number of the goroutine that runs a task.
 func (a *App) threadOf(sub *engine.Sub, partition int32) int {
+	return (sub.ID + int(partition)) % a.threadCount()
+}
+
+func (a *App) threadCount() int {
 	if a.cfg.Copy == nil {
-		return 0
+		return 1
 	}
-	return (sub.ID + int(partition)) % max(1, a.cfg.Threads)
+	return max(1, a.cfg.Threads)
 }
 
 // openTask opens a task in the topology of its thread.

@@ -2,6 +2,7 @@ package streams
 
 import (
 	"encoding/binary"
+	"errors"
 	"iter"
 
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -117,6 +118,11 @@ func Transform[K, V, K2, V2 any](s Stream[K, V], make func(task Task, emit func(
 		if p.n.timed && s.b.idleMs > 0 {
 			own.watermark = s.b.clock(task, p.n, stores[0].Name+"/time", func(int64) {}).now
 		}
+		for _, store := range stores {
+			if store.Expiring {
+				addExpiry(task, p.n, task.Store(store.Name))
+			}
+		}
 		f := make(own, emitter(task, out))
 		return func(r rec[K, V]) { f(Item[K, V]{r.key, r.value, r.time, r.nokey, r.null}) }
 	})
@@ -208,15 +214,31 @@ func (s RawState) From(prefix, first []byte) iter.Seq2[[]byte, []byte] {
 }
 
 // Expire deletes the entries of an expiring store whose time is before ms. It returns the largest
-// such limit so far. Entries that are added before that limit never expire.
+// such limit so far. Entries that are added before that limit never expire. The call may return before
+// all entries are deleted, so the caller must ignore the entries before the limit.
 func (s RawState) Expire(ms int64) int64 {
 	done := s.task.Clock(s.store.Spec.Name + "/expired")
 	if ms <= *done {
 		return *done
 	}
-	for key := range s.store.Until(*done, ms) {
-		s.store.Expire(key)
+	job, _ := s.task.Opened[s.store].(*engine.Job)
+	if job == nil {
+		s.task.Fail("process", Fatal(errNoExpiry))
 	}
+	job.Start(*done, ms)
 	*done = ms
 	return ms
+}
+
+var errNoExpiry = errors.New("only an expiring store of a Transform supports Expire")
+
+// addExpiry registers the job of RawState.Expire.
+func addExpiry(task *engine.Task, n *node, store *engine.Store) {
+	var job *engine.Job
+	job = task.NewJob(n.id, store.Spec.Name, func(from, to int64) {
+		for key := range job.Consume(0, store, from, to) {
+			store.Expire(key)
+		}
+	})
+	task.Opened[store] = job
 }

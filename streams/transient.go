@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -46,6 +47,8 @@ type Transient struct {
 	OnDeleted func(Deleted)
 	// StateBytesMax is the maximum size of all stores. Zero means no limit.
 	StateBytesMax int
+	// Memory is like Config.Memory. The stores count against it.
+	Memory *Memory
 }
 
 // ErrStateTooLarge reports that a transient run exceeded Transient.StateBytesMax.
@@ -69,15 +72,22 @@ func RunTransient(ctx context.Context, t *Topology, cfg Transient) error {
 	if t == nil || len(t.plan.Globals) > 0 || t.plan.Patterns() {
 		return errors.New("a transient run needs a topology without global tables and topic patterns")
 	}
+	if cfg.Memory == nil {
+		cfg.Memory = NewMemory()
+	}
+	sizer, account := newFetchSizer(cfg.Memory), cfg.Memory.Open(budget.Buffers)
+	defer sizer.account.Close()
+	defer account.Close()
 	options := (&Config{Brokers: cfg.Brokers, Client: cfg.Client}).options(
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.FetchMaxBytes(transientFetchBytes), kgo.MetadataMinAge(metadataAge), wake.Option())
+		kgo.FetchMaxBytes(transientFetchBytes), kgo.MetadataMinAge(metadataAge), wake.Option(), kgo.WithHooks(sizer))
 	cl, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	x := &transient{cfg: cfg, cl: cl, feeds: map[string][]*feed{}}
+	x := &transient{cfg: cfg, cl: cl, feeds: map[string][]*feed{}, fetches: sizer, account: account}
+	sizer.resize(cl)
 	if err := x.open(ctx, t.plan); err != nil {
 		return err
 	}
@@ -94,13 +104,15 @@ func RunTransient(ctx context.Context, t *Topology, cfg Transient) error {
 
 // transient feeds the tasks of a transient run from the cluster.
 type transient struct {
-	cfg   Transient
-	cl    *kgo.Client
-	plan  *engine.Plan
-	tasks *localTasks
-	feeds map[string][]*feed // by topic and partition
-	all   []*feed
-	watch transientWatch
+	cfg     Transient
+	cl      *kgo.Client
+	plan    *engine.Plan
+	tasks   *localTasks
+	feeds   map[string][]*feed // by topic and partition
+	all     []*feed
+	watch   transientWatch
+	fetches *fetchSizer
+	account *budget.Account // for the queues and the stores
 }
 
 // feed is the read state of one input partition.
@@ -208,7 +220,9 @@ func (x *transient) poll(ctx context.Context) error {
 	if limit := x.cfg.StateBytesMax; limit > 0 && x.tasks.stateBytes() > limit {
 		return fmt.Errorf("%w of %d bytes", ErrStateTooLarge, limit)
 	}
-	x.throttle()
+	if err := x.fit(); err != nil {
+		return err
+	}
 	if x.cfg.Polled != nil {
 		return x.cfg.Polled()
 	}
@@ -258,10 +272,36 @@ func (x *transient) skipGaps(ctx context.Context) {
 	}
 }
 
-// throttle pauses the partitions whose queues are full, and those that need no more records.
-func (x *transient) throttle() {
+// fit keeps the run within its budget.
+func (x *transient) fit() error {
+	x.fetches.resize(x.cl)
+	queued, retained := 0, 0
+	for _, t := range x.tasks.all {
+		t.Rest()
+		t.CopyQueues()
+		retained += t.Retained()
+		for _, source := range t.Sub.Sources {
+			queued += t.QueuedBytes(source.Topic)
+		}
+	}
+	granted := x.account.Fit(queued + retained)
+	if queued+retained > granted {
+		for _, t := range x.tasks.all {
+			t.Trim()
+		}
+	}
+	x.throttle(min(queueBytesMax, max(granted, queuesBytesMin)/len(x.all)))
+	err := x.account.Need(x.tasks.stateBytes() + max(0, queued-max(granted, queuesBytesMin)))
+	if err != nil {
+		return fmt.Errorf("the state and the waiting records do not fit into memory: %w", err)
+	}
+	return nil
+}
+
+// throttle pauses the partitions whose queues exceed limit, and those that need no more records.
+func (x *transient) throttle(limit int) {
 	for _, f := range x.all {
-		full := f.task.QueuedBytes(f.topic) > queueBytesMax || x.cfg.ToEnd && f.next >= f.end
+		full := f.task.QueuedBytes(f.topic) > limit || (x.cfg.ToEnd && f.next >= f.end)
 		if full == f.paused {
 			continue
 		}

@@ -230,6 +230,7 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 		case kindSession:
 			add = x.session
 		}
+		x.job = task.NewJob(n.id, name, x.closeWindows)
 		active := task.WhenIdle(name, w.idle, x.close)
 		clock := b.clock(task, n, name, func(before int64) {
 			active()

@@ -3,6 +3,7 @@ package streams
 import (
 	"encoding/binary"
 	"iter"
+	"math"
 
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -24,6 +25,7 @@ type windower[K, V, A any] struct {
 	// grace period changes.
 	closed   *int64
 	sweep    sweep
+	job      *engine.Job // runs closeWindows
 	store    typedStore[Windowed[K], A]
 	key      Codec[K]
 	value    Codec[V]
@@ -209,47 +211,49 @@ func (x *windower[K, V, A]) session(r rec[K, V]) bool {
 	return true
 }
 
-// close closes the windows that the clock has passed. It emits their results if they were
-// suppressed, and deletes the windows whose retention has ended.
-func (x *windower[K, V, A]) close(before int64) {
+// The passes of closeWindows. Results come first. With slices, their passes are the starts of the windows.
+const (
+	passResults = 0
+	passClose   = math.MaxInt64 - math.MaxInt32
+	passForget  = passClose + 1 // and one more for each further store
+)
+
+// close closes the windows that the clock has passed.
+func (x *windower[K, V, A]) close(before int64) { x.job.Start(before, *x.clock) }
+
+// closeWindows emits the results of the windows if they were suppressed, and deletes the windows whose retention
+// has ended.
+func (x *windower[K, V, A]) closeWindows(before, now int64) {
 	reach := x.w.reach() + x.w.grace
-	from, to := x.passed(before, reach), x.passed(*x.clock, reach)
+	from, to := x.passed(before, reach), x.passed(now, reach)
 	if *x.closed > 0 {
 		from = *x.closed - 1
 	}
-	*x.closed = max(from, to) + 1
 	if x.w.sliced {
 		x.emitSliced(from, to)
 	} else if x.w.suppress && from < to {
-		for key := range x.store.s.Until(from, to) {
-			b := x.store.s.Get(key)
-			if b == nil {
-				continue
-			}
-			x.task.Release(engine.Message{Key: x.plain(key), Value: b[8:], Time: timeAt(b), Headers: x.store.s.Headers(key)}, func() {
-				a, at, _ := x.store.read(b)
-				w := decode(x.task, x.keyCodec, x.plain(key))
-				x.out(rec[Windowed[K], change[A]]{key: w, value: change[A]{new: a, has: true}, time: at})
-			})
+		for key := range x.job.Visit(passResults, x.store.s, from, to) {
+			x.emitFinal(key)
 		}
 	}
 	if x.fold.Close != nil && from < to {
-		for key := range x.store.s.Until(from, to) {
+		for key := range x.job.Visit(passClose, x.store.s, from, to) {
 			if a, _, ok := x.store.read(x.store.s.Get(key)); ok {
 				x.fold.Close(decode(x.task, x.keyCodec, x.plain(key)).Key, a)
 			}
 		}
 	}
-	all := x.sweep.first(before, *x.clock)
+	all, pass := x.sweep.first(before, now), int64(passForget)
 	forget := func(s *engine.Store, reach int64) {
-		from, to := x.passed(before, reach), x.passed(*x.clock, reach)
+		from, to := x.passed(before, reach), x.passed(now, reach)
 		if all {
 			from = 0
 		}
+		pass++
 		if from >= to {
 			return
 		}
-		for key := range s.Until(from, to) {
+		for key := range x.job.Consume(pass, s, from, to) {
 			s.ExpireWindow(key)
 		}
 	}
@@ -262,6 +266,23 @@ func (x *windower[K, V, A]) close(before int64) {
 	if x.buffer != nil {
 		forget(x.buffer, reach+x.w.span+1)
 	}
+	if !x.job.Pending() {
+		*x.closed = max(from, to) + 1
+	}
+}
+
+// emitFinal emits the suppressed result of a window.
+func (x *windower[K, V, A]) emitFinal(key []byte) {
+	b := x.store.s.Get(key)
+	if b == nil {
+		return
+	}
+	held := engine.Message{Key: x.plain(key), Value: b[8:], Time: timeAt(b), Headers: x.store.s.Headers(key)}
+	x.task.Release(held, func() {
+		a, at, _ := x.store.read(b)
+		w := decode(x.task, x.keyCodec, x.plain(key))
+		x.out(rec[Windowed[K], change[A]]{key: w, value: change[A]{new: a, has: true}, time: at})
+	})
 }
 
 // passed returns the first time that the clock has not yet passed by reach.

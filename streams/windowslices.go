@@ -28,30 +28,61 @@ func (x *windower[K, V, A]) slice(r rec[K, V]) bool {
 // emitSliced emits the results of the windows with from <= start < to.
 func (x *windower[K, V, A]) emitSliced(from, to int64) {
 	step := x.w.advance
-	for first := floor(from+step-1, step); first < to; first += x.w.span {
+	resumed, begun := x.job.Pass()
+	for first := floor(min(max(from, resumed), to)+step-1, step); first < to; {
 		next := to
 		for key := range x.store.s.Until(first, to+x.w.span) { // skips the windows without records
 			next = sliceStart(key) - x.w.span + step
 			break
 		}
 		first = max(first, next)
-		if first >= to {
+		if first >= to || x.job.StopBefore(first) {
 			return
 		}
 		last := floor(min(to, first+x.w.span)-1, step) // so at most two windows of slices are in memory
-		queues := readSlices(x.store.s, first, last+x.w.span)
-		for start := first; start <= last; start += step {
+		var queues []sliceQueue
+		if first != resumed || !begun {
+			queues = readSlices(x.store.s, first, last+x.w.span, x.task.ScratchBytes)
+		}
+		if queues == nil {
+			last = first
+			x.emitLargeWindow(first)
+		}
+		for start := first; start <= last && queues != nil; start += step {
+			if start > first && x.job.StopBefore(start) { // reading the slices may have spent the allowance
+				return
+			}
 			for i := range queues {
 				x.emitWindow(&queues[i], start, start < last)
 			}
 		}
+		if x.job.Pending() {
+			return
+		}
+		first = last + step
+	}
+}
+
+// emitLargeWindow emits the results of a window whose slices do not fit into memory. It reads the slices of each
+// key when the time index reaches the first of them.
+func (x *windower[K, V, A]) emitLargeWindow(start int64) {
+	end := start + x.w.span
+	for full := range x.job.Visit(start, x.store.s, start, end) {
+		var q sliceQueue
+		for key, value := range windowsOf(x.store.s, full[:len(full)-12], start, end-1) {
+			if q.slices == nil && sliceStart(key) < sliceStart(full) {
+				break
+			}
+			q.slices = append(q.slices, storedSlice{Entry: engine.Entry{Key: key, Value: value}})
+		}
+		x.emitWindow(&q, start, false)
 	}
 }
 
 func sliceStart(key []byte) int64 { return timeAt(key[len(key)-12:]) }
 
 // sliceQueue holds the slices of one key while consecutive windows close. It reuses merged slices, so that the
-// number of merges does not grow with the size of a window. No commit can interrupt the closing of windows.
+// number of merges does not grow with the size of a window.
 //
 //	first          middle         merged      end
 //	| suffixes ... | rest ...     |           |     the window has the slices from first to end
@@ -66,8 +97,11 @@ type storedSlice struct {
 	suffix []byte // the slices from this one to sliceQueue.middle as one value
 }
 
-// readSlices returns the slices with from <= start < to, by key.
-func readSlices(s *engine.Store, from, to int64) []sliceQueue {
+// readSlices returns the slices with from <= start < to, by key. It returns nil if they exceed bytesMax,
+// unless that is 0.
+func readSlices(s *engine.Store, from, to int64, bytesMax int) []sliceQueue {
+	const sliceBytes = 192 // the memory for a slice, excluding its key and value
+	bytes := 0
 	type part struct {
 		engine.Entry
 		queue int
@@ -83,7 +117,12 @@ func readSlices(s *engine.Store, from, to int64) []sliceQueue {
 			positions[key], lengths = queue, append(lengths, 0)
 		}
 		lengths[queue]++
-		parts = append(parts, part{engine.Entry{Key: full, Value: s.Get(full)}, queue})
+		value := s.Get(full)
+		parts = append(parts, part{engine.Entry{Key: full, Value: value}, queue})
+		bytes += sliceBytes + len(full) + len(value)
+		if bytesMax > 0 && bytes > bytesMax {
+			return nil
+		}
 	}
 	queues, free := make([]sliceQueue, len(lengths)), make([]storedSlice, len(parts))
 	for i, n := range lengths {

@@ -49,7 +49,10 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 	}
 	now := time.Now().UnixMilli()
 	progress := s.progress.Load()
+	s.memory.fit(s.dirty())
+	limits := s.limits(len(tasks))
 	for _, t := range tasks {
+		t.Limits = limits
 		s.bisection.configure(t)
 		t.RecordBytes = s.recordBytes
 		t.Wall, t.PairWaitMs, t.Drained = now, s.pairWait().Milliseconds(), true
@@ -70,7 +73,7 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 		}
 		s.late = s.late || turns[i].late
 		out := t.Output()
-		if n+len(out)+t.Dirty() == 0 {
+		if n+len(out)+t.Dirty() == 0 && !t.Pending() {
 			continue
 		}
 		if !s.worked {
@@ -99,6 +102,7 @@ func (s *session) send(out []engine.Message) error {
 func (s *session) drain(tasks []*engine.Task) error {
 	errs := make([]error, len(tasks))
 	s.inParallel(tasks, func(i int) bool {
+		tasks[i].Allow(s.memory.dirtyMax)
 		errs[i] = tasks[i].Drain()
 		return errs[i] == nil
 	})
@@ -118,24 +122,29 @@ func (s *session) drain(tasks []*engine.Task) error {
 // turn is the result of running a task.
 type turn struct {
 	n    int
-	late bool // the commit became due
+	late bool // see session.late
 	err  error
 }
 
 // run makes the tasks process their queued records and fire their timers.
 func (s *session) run(tasks []*engine.Task, now int64, until time.Time) []turn {
 	turns, limit := make([]turn, len(tasks)), s.bisection.most()
+	left := s.memory.left.Load()
 	s.inParallel(tasks, func(i int) bool {
 		x := &turns[i]
-		x.n, x.late, x.err = work(tasks[i], limit, until)
+		s.memory.turn(tasks[i], s.a.threadCount(), func() {
+			x.n, x.late, x.err = work(tasks[i], limit, until)
+			if x.err == nil {
+				x.err = tasks[i].Tick(now)
+			}
+		})
+		x.late = x.late || tasks[i].Spent() || tasks[i].Pending()
 		if s.bisection.limit > 0 {
 			limit -= x.n
 		}
-		if x.err == nil {
-			x.err = tasks[i].Tick(now)
-		}
 		return x.err == nil
 	})
+	s.memory.spent = int(left - s.memory.left.Load())
 	return turns
 }
 
@@ -194,7 +203,7 @@ func (s *session) reached(fetches kgo.Fetches) {
 }
 
 func (s *session) dirty() int {
-	n := s.merger.bytes
+	n := s.merger.bytes + int(s.cl.BufferedProduceBytes())
 	for _, t := range s.running() {
 		n += t.Dirty()
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
@@ -37,6 +38,8 @@ type Host struct {
 	URL string
 	// Metrics registers the service's own collectors.
 	Metrics prometheus.Registerer
+	// Memory is the budget that all work of the service shares.
+	Memory *budget.Budget
 	// Reloading is set if the service runs again because a state topic was replaced. The service must
 	// then not create its topics, because an empty topic would take the place of a restored one.
 	Reloading bool
@@ -59,6 +62,7 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 	h := &Host{
 		Life: edges.Life, Clock: edges.Clock, Entropy: edges.Entropy, Dial: edges.Dial, Listen: edges.Listen,
 		ReadFile: edges.ReadFile, Logger: edges.Logger, Settings: settings, def: def, edges: edges,
+		Memory:  budget.New(),
 		clients: &clients{}, once: new(sync.Once), firstReady: make(chan struct{}), startMs: edges.Clock.Wall(), counters: &counters{},
 	}
 	bootstrap, err := settings.bootstrap()

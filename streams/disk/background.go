@@ -56,8 +56,10 @@ func (s *kv) openDB(o *pebble.Options) (*pebble.DB, error) {
 	var db *pebble.DB
 	var err error
 	done := make(chan struct{})
+	o.Cache.Ref() // the call may outlive the store
 	go func() {
 		defer close(done)
+		defer o.Cache.Unref()
 		db, err = pebble.Open(s.path, o)
 	}()
 	if failed := s.failure.await(done); failed != nil {
@@ -76,7 +78,8 @@ func (s *kv) openDB(o *pebble.Options) (*pebble.DB, error) {
 
 // reserve makes room for a batch. It limits the unflushed data to two memtables.
 func (s *kv) reserve(db *pebble.DB, bytes int) error {
-	if s.unflushed+bytes > memTableBytes {
+	granted := s.account.Fit(memTableWeight*(s.unflushed+bytes)) / memTableWeight
+	if s.unflushed > 0 && s.unflushed+bytes > min(max(granted, memTableBytesMin), memTableBytes) {
 		if err := s.startFlush(db); err != nil {
 			return err
 		}

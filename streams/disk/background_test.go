@@ -74,3 +74,5 @@ func TestFailedFlushWhileOpeningIsReturned(t *testing.T) {
 		t.Errorf("open returned %v", err)
 	}
 }
+
+func open(path string, fs vfs.FS) (*kv, error) { return NewEngine(streams.NewMemory()).open(path, fs) }

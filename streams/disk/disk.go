@@ -20,8 +20,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 
@@ -29,16 +27,16 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/streams"
-	"github.com/moldau/moldau/streams/internal/engine"
 )
 
 const (
-	// memTableBytes is the size at which the memtable is flushed to an SSTable.
-	memTableBytes = 16 << 20
-	// cacheBytes is the memory limit of one store. Pebble uses it for up to two memtables, and for
-	// the block cache.
-	cacheBytes = 8<<20 + 2*memTableBytes
+	// The memtable is flushed to an SSTable at a size within these limits, depending on the budget.
+	memTableBytesMin, memTableBytes = 128 << 10, 16 << 20
+	// memTableWeight is the memory for each byte of that size. Pebble doubles a memtable that is more than half
+	// full, and has one more that is being flushed or kept for reuse.
+	memTableWeight = 6
 	// filterBits is the number of Bloom filter bits per key. It gives a false positive rate of 1%.
 	filterBits = 10
 )
@@ -48,24 +46,12 @@ var offsetKey = []byte{0}
 
 var errClosed = errors.New("the store is closed")
 
-// In returns a function for streams.Config.Stores. It keeps each store in its own directory,
-// dir/APPLICATION/STORE-PARTITION.
-func In(dir string) func(app, store string, partition int32) (streams.KV, error) {
-	return func(app, store string, partition int32) (streams.KV, error) {
-		path := filepath.Join(dir, app, fmt.Sprintf("%s-%d", store, partition))
-		if err := os.MkdirAll(path, 0o755); err != nil {
-			return nil, err
-		}
-		s, err := open(path, nil)
-		if err != nil {
-			return nil, err
-		}
-		s.synced = store == engine.IndexStore
-		return s, nil
-	}
-}
-
 type kv struct {
+	engine  *Engine
+	cache   *pebble.Cache
+	account *budget.Account // for the memtables
+	leaving sync.Once
+
 	path   string
 	fs     vfs.FS // nil for the operating system's file system
 	synced bool   // every Apply is durable; other stores recover lost writes from their changelogs
@@ -82,16 +68,18 @@ type kv struct {
 }
 
 func options() *pebble.Options {
-	o := &pebble.Options{CacheSize: cacheBytes, MemTableSize: memTableBytes, L0StopWritesThreshold: 2 * loadedLenMax, Logger: quiet{}}
+	o := &pebble.Options{MemTableSize: memTableBytes, L0StopWritesThreshold: 2 * loadedLenMax, Logger: quiet{}}
 	o.MemTableStopWritesThreshold = math.MaxInt16             // reserve limits the memtables instead
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(filterBits) // the other levels inherit it
 	o.EnsureDefaults()
 	return o
 }
 
-func open(path string, fs vfs.FS) (*kv, error) {
-	s := &kv{path: path, fs: fs, failure: failure{failed: make(chan struct{})}}
+func (e *Engine) open(path string, fs vfs.FS) (*kv, error) {
+	s := &kv{engine: e, path: path, fs: fs, failure: failure{failed: make(chan struct{})}}
+	s.cache, s.account = e.join()
 	if err := s.reopen(true); err != nil {
+		e.leave(s.account)
 		return nil, err
 	}
 	b, err := s.get(offsetKey)
@@ -113,7 +101,7 @@ func (s *kv) reopen(compact bool) (err error) {
 		return err
 	}
 	o := options()
-	o.DisableAutomaticCompactions = !compact
+	o.Cache, o.DisableAutomaticCompactions = s.cache, !compact
 	o.EventListener.BackgroundError = s.fail
 	if s.fs != nil {
 		o.FS = s.fs
@@ -178,19 +166,10 @@ func (s *kv) Range(from, to []byte, limit int) (entries []streams.Entry, err err
 }
 
 func (s *kv) Apply(changes []streams.Entry, offset int64) error {
-	size := 0
-	for _, c := range changes {
-		size += len(c.Key) + len(c.Value)
-	}
-	large, write := size >= tableBytesMin, s.batch
-	if large {
-		write = s.ingest
-	}
-	if err := s.pace(large); err != nil {
+	if err := s.pace(isLarge(changes)); err != nil {
 		return err
 	}
-	at := streams.Entry{Key: offsetKey, Value: binary.BigEndian.AppendUint64(nil, uint64(offset))}
-	if err := s.with(func(db *pebble.DB) error { return write(db, changes, at) }); err != nil {
+	if err := s.write(changes, offsetEntry(offsetKey, offset)); err != nil {
 		return err
 	}
 	s.offset.Store(offset)
@@ -198,6 +177,29 @@ func (s *kv) Apply(changes []streams.Entry, offset int64) error {
 		return s.Sync()
 	}
 	return nil
+}
+
+func offsetEntry(key []byte, offset int64) streams.Entry {
+	return streams.Entry{Key: key, Value: binary.BigEndian.AppendUint64(nil, uint64(offset))}
+}
+
+// isLarge reports whether changes are ingested as an SSTable.
+func isLarge(changes []streams.Entry) bool {
+	size := 0
+	for _, c := range changes {
+		size += len(c.Key) + len(c.Value)
+	}
+	return size >= tableBytesMin
+}
+
+// write applies the changes and the offset atomically.
+func (s *kv) write(changes []streams.Entry, offset streams.Entry) error {
+	return s.with(func(db *pebble.DB) error {
+		if isLarge(changes) {
+			return s.ingest(db, changes, offset)
+		}
+		return s.batch(db, changes, offset)
+	})
 }
 
 // Sync makes all changes applied so far durable against a crash or a power failure.
@@ -233,6 +235,7 @@ func (s *kv) Offset() int64 { return s.offset.Load() }
 func (s *kv) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	defer s.leaving.Do(func() { s.engine.leave(s.account) })
 	return s.close()
 }
 

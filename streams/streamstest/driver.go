@@ -281,8 +281,7 @@ func (d *Driver) runWithFaults() {
 		if d.plan.IdleMs > 0 && d.rng.IntN(3) == 0 {
 			d.track()
 		}
-		_, err = w.task.Work(d.rng.IntN(30))
-		d.must(w, err)
+		d.must(w, w.work(d.rng.IntN(30)))
 		switch d.rng.IntN(12) {
 		case 0:
 			w.crash(d.rng.IntN(2) == 0)

@@ -2,6 +2,7 @@ package streamstest
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -89,11 +90,27 @@ func (w *worker) feed(limit int) (int, error) {
 	return n, nil
 }
 
+// work processes up to limit records. It stops within a large step, such as the closing of windows, so that commits
+// and crashes interrupt such steps.
+func (w *worker) work(limit int) error {
+	const bytesPerRecord = 100
+	w.task.Divisible = true
+	defer w.task.Allow(math.MaxInt)
+	for range limit {
+		w.task.Allow(limit * bytesPerRecord)
+		n, err := w.task.Work(1)
+		if n == 0 || err != nil || w.task.Pending() {
+			return err
+		}
+	}
+	return nil
+}
+
 // idle reports whether all records have been processed.
 func (w *worker) idle() bool {
 	for _, s := range w.sub.Sources {
-		at := w.d.cluster.offsets[partition{s.Topic, w.partition}].Next
-		if len(w.d.cluster.from(s.Topic, w.partition, at, 1)) > 0 {
+		at := w.d.cluster.offsets[partition{s.Topic, w.partition}]
+		if len(w.d.cluster.from(s.Topic, w.partition, at.Next, 1)) > 0 || at.Pending() {
 			return false
 		}
 	}

@@ -30,6 +30,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/setting"
+	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/sql/internal/upstream"
 )
 
@@ -60,6 +61,7 @@ type Engine struct {
 	stop      context.CancelCauseFunc
 	clusterID string
 	stateDir  string // "" keeps all state in memory
+	setStores func(*streams.Config)
 
 	state    atomic.Pointer[state]
 	changing chan struct{} // held while this server changes the catalog
@@ -188,6 +190,7 @@ func (e *Engine) prepare(ctx context.Context) error {
 		return err
 	}
 	e.stateDir = e.findStateDir()
+	e.setStores = storesIn(e.stateDir, e.host.Memory)
 	return nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/exec"
@@ -199,7 +200,12 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	level, err := clusterlevel.Read(ctx, r.e.client)
+	if err != nil {
+		return err
+	}
 	cfg := r.config(topology, replicas)
+	cfg.Memory, cfg.MayRollBack = r.e.host.Memory, !level.Allows(clusterlevel.Version06)
 	cfg.Copy = func() (*streams.Topology, error) {
 		t, err := r.build(ctx)
 		if err != nil {
@@ -268,7 +274,7 @@ func (r *runner) config(t *exec.Topology, replicas int16) streams.Config {
 		cfg.Client = append(cfg.Client, kgo.RecordPartitioner(windowPartitioner(sink)))
 	}
 	if e.stateDir != "" {
-		cfg.Stores = storesIn(e.stateDir)
+		e.setStores(&cfg)
 	}
 	return cfg
 }

@@ -10,7 +10,8 @@ import (
 // memoryStoreBytes is the size at which a partition of a store moves from memory to disk.
 const memoryStoreBytes = 8 << 20
 
-// storesIn returns the streams.Config.Stores of one query.
-func storesIn(dir string) func(app, store string, partition int32) (streams.KV, error) {
-	return disk.Above(dir, memoryStoreBytes)
+// storesIn returns a function that sets the stores of one query.
+func storesIn(dir string, memory *streams.Memory) func(*streams.Config) {
+	shared := disk.NewEngine(memory)
+	return func(cfg *streams.Config) { cfg.Stores = shared.Above(dir, memoryStoreBytes) }
 }

@@ -5,4 +5,4 @@ package engine
 import "github.com/moldau/moldau/streams"
 
 // storesIn keeps all stores in memory. Pebble uses the real disk, and does not support wasip1.
-func storesIn(string) func(app, store string, partition int32) (streams.KV, error) { return nil }
+func storesIn(string, *streams.Memory) func(*streams.Config) { return func(*streams.Config) {} }

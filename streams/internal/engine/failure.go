@@ -141,11 +141,12 @@ func (t *Task) deadLetter(f Failure) {
 
 // settle makes the work so far final. No operator may be running.
 func (t *Task) settle() {
+	clear(t.undo) // its cells would outlive the cache
 	t.undo = t.undo[:0]
 	t.Steps++
 }
 
-// undo is the information needed to revert one change of a store, or one call of Gatherer.Add.
+// undo is the information needed to revert one change of a store or a job, or one call of Gatherer.Add.
 type undo struct {
 	store    *Store
 	cell     *cell
@@ -154,9 +155,14 @@ type undo struct {
 	cause    Cause
 	headers  []Header
 	gatherer *Gatherer
+	revert   func() // for a job
 }
 
 func (u undo) back() {
+	if u.revert != nil {
+		u.revert()
+		return
+	}
 	if u.gatherer != nil {
 		u.gatherer.removeLast()
 		return

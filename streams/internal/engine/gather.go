@@ -104,6 +104,7 @@ func (g *Gatherer) Add(key, value []byte, at int64) {
 	added.cause.Headers = t.Now.Headers
 	t.gathered += added.bytes()
 	t.undo = append(t.undo, undo{gatherer: g})
+	t.spend(added.bytes())
 }
 
 // removeLast reverts Add.
@@ -143,6 +144,7 @@ func (g *Gatherer) drain() error {
 	}
 	t := g.task
 	now, origin := t.Now, t.origin
+	limit := min(drainBytesMax, cmp.Or(t.DrainBytes, drainBytesMax))
 	g.findRuns()
 	for _, r := range g.runs {
 		g.members = g.members[:0]
@@ -155,15 +157,18 @@ func (g *Gatherer) drain() error {
 		}
 	}
 	t.Now, t.origin = now, origin
-	g.runsMax = max(1, min(2*g.runsMax, drainBytesMax/(1+g.written/len(g.runs)))) // it rises slowly, because late records write nothing
-	if cap(g.records) > runLenMax+8*len(g.records) {                              // a backlog has ended
-		g.records, g.runs, g.members, g.open = nil, nil, nil, map[string]int{}
+	// The limit rises slowly, because late records write nothing.
+	g.runsMax = max(1, min(2*g.runsMax, limit/(1+g.written/len(g.runs))))
+	if cap(g.records) > runLenMax+8*len(g.records) { // a backlog has ended
+		g.free()
 	}
 	clear(g.records)
 	clear(g.open)
 	g.records, g.runs, g.linked, g.written = g.records[:0], g.runs[:0], 0, 0
 	return nil
 }
+
+func (g *Gatherer) free() { g.records, g.runs, g.members, g.open = nil, nil, nil, map[string]int{} }
 
 // findRuns links the records of each run. The runs are in the order of their first records. No operator
 // may be running, because a linked record cannot be rolled back.

@@ -34,7 +34,16 @@ type input struct {
 // messageBytes is the memory overhead of a queued record, excluding its key and value.
 const messageBytes = 128
 
-func (m *Message) bytes() int { return messageBytes + len(m.Key) + len(m.Value) }
+// headerBytes is the memory overhead of a header.
+const headerBytes = 40
+
+func (m *Message) bytes() int {
+	n := messageBytes + len(m.Key) + len(m.Value)
+	for _, h := range m.Headers {
+		n += headerBytes + len(h.Key) + len(h.Value)
+	}
+	return n
+}
 
 func (in *input) len() int { return len(in.queue) - in.head }
 
@@ -236,7 +245,7 @@ func (t *Task) Queued() int {
 
 // Load estimates the number of rows that are queued or gathered.
 func (t *Task) Load() int {
-	n := t.gathered / messageBytes
+	n := t.gathered/messageBytes + t.pending*runLenMax
 	for _, in := range t.inputs {
 		if in.packed {
 			n += in.bytes / messageBytes

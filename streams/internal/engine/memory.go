@@ -154,5 +154,14 @@ func (m *Memory) Len() (entries, bytes int) {
 	return entries, bytes
 }
 
+// entryBytes is the memory overhead of an entry, excluding its key and value.
+const entryBytes = 64
+
+// Bytes estimates the memory that the store uses.
+func (m *Memory) Bytes() int {
+	entries, bytes := m.Len()
+	return entries*entryBytes + bytes
+}
+
 // Close implements KV.
 func (m *Memory) Close() error { return nil }

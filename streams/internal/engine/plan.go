@@ -22,6 +22,7 @@ type Message struct {
 	Headers   []Header
 	Producer  int64 // in input: the producer id
 	Skip      bool  // only advances the offset, as a transaction marker does
+	copied    bool  // in input: see Task.CopyQueues
 	row       int32 // in input: the position in its pack
 	cause     Cause
 }

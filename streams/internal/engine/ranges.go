@@ -89,18 +89,22 @@ func (s *Store) wait(c *cell) {
 // Until yields the keys of a window store with from <= time < to, in time order.
 func (s *Store) Until(from, to int64) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		if max(0, from) >= to {
-			return
+		if max(0, from) < to {
+			s.scanIndex(indexFrom(from), to, func(indexKey []byte) bool { return yield(indexKey[9:]) })
 		}
-		s.orderByTime(to)
-		merge(indexFrom(from), indexFrom(to), &s.ranges.byTime, s.readIndex, func(e Entry) bool {
-			c, _ := s.lookUp(e.Key[9:])
-			if c != nil {
-				s.last = c // the caller reads or deletes the window
-			}
-			return c != nil && c.value == nil || yield(e.Key[9:])
-		})
 	}
+}
+
+// scanIndex calls f for the keys of the time index from first on whose time is before to, until f returns false.
+func (s *Store) scanIndex(first []byte, to int64, f func(indexKey []byte) bool) {
+	s.orderByTime(to)
+	merge(first, indexFrom(to), &s.ranges.byTime, s.readIndex, func(e Entry) bool {
+		c, _ := s.lookUp(e.Key[9:])
+		if c != nil {
+			s.last = c // the caller reads or deletes the window
+		}
+		return (c != nil && c.value == nil) || f(e.Key)
+	})
 }
 
 func indexFrom(at int64) []byte {

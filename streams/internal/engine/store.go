@@ -94,6 +94,7 @@ func (s *Store) cell(key []byte) *cell {
 			c.value, c.stored = value, value != nil
 			if c.stored && s.cached <= cacheBytesMax {
 				s.keep(c)
+				s.task.spend(c.bytes())
 			}
 		}
 	}
@@ -131,6 +132,7 @@ func (s *Store) Put(key, value []byte) {
 	if !c.inCache {
 		s.keep(c)
 	}
+	dirty := s.dirty
 	if !c.listed {
 		c.listed = true
 		s.touched = append(s.touched, c)
@@ -142,6 +144,7 @@ func (s *Store) Put(key, value []byte) {
 	if s.Spec.Headers && value != nil {
 		c.headers = s.task.Now.Headers
 	}
+	s.task.spend(max(0, s.dirty-dirty))
 }
 
 // Insert is like Put for a key with a new sequence number. It does not read the committed state, which has such a
@@ -240,6 +243,15 @@ func (s *Store) committed(offset int64) error {
 		return nil
 	}
 	return s.base.Apply(entries, max(offset, s.base.Offset()))
+}
+
+// dropCache frees the cache, unless the store has uncommitted changes.
+func (s *Store) dropCache() {
+	if len(s.touched) > 0 {
+		return
+	}
+	s.whole = s.whole && s.cells.len == 0
+	s.cells, s.cached, s.touched, s.last, s.ranges = table[*cell]{}, 0, nil, nil, ranges{}
 }
 
 // clean marks the changed cells as committed.

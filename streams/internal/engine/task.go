@@ -29,6 +29,7 @@ type Offset struct {
 
 // Task processes one partition of one sub-topology.
 type Task struct {
+	Limits
 	Sub       *Sub
 	Partition int32
 	Stats     Stats
@@ -86,6 +87,11 @@ type Task struct {
 	gatherers      []*Gatherer   // by operator
 	gathered       int           // the size of their records in bytes
 	packers        []packer
+	jobs           []*Job // downstream operators first
+	pending        int    // the number of pending jobs
+	allowance      allowance
+	caches         []Cache
+	taken          int   // the number of messages in the array of out that Output has returned
 	observed       int64 // the event time of the current record, or math.MaxInt64
 	risen          bool  // a watermark has risen since the last notify
 	limitMs        int64 // see Progress
@@ -109,7 +115,11 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 		}
 	}
 	for _, source := range sub.Sources {
-		in := &input{eventTime: eventTime{watermarks: unknown(), newest: -1}, source: source, topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, signed: source.Signed, packed: source.Packed, next: -1, firstEnd: -1, time: -1}
+		in := &input{
+			source: source, topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed,
+			signed: source.Signed, packed: source.Packed, next: -1, firstEnd: -1, time: -1,
+		}
+		in.watermarks, in.settled, in.newest = unknown(), unknown(), -1
 		for _, o := range offsets {
 			if o.Topic != source.Topic || o.Next < 0 {
 				continue
@@ -117,6 +127,7 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 			at, times := decodeMeta(o.Metadata)
 			in.next, in.time, in.watermarks = o.Next, at, o.Position().Watermarks
 			in.rows = int32(times[packNote])
+			t.resumeWatermarks(in, times)
 			if newest, ok := times[newestNote]; ok {
 				in.newest = newest
 			}
@@ -175,6 +186,7 @@ func (t *Task) Emit(m Message) {
 	}
 	m.cause = t.cause
 	t.out = append(t.out, m)
+	t.spend(m.bytes())
 }
 
 // admit fails the current work if the cluster is known to reject its record.
@@ -186,7 +198,7 @@ func (t *Task) admit(topic string, bytes int) {
 
 // Work processes up to limit records, earliest first, and returns how many it processed. It exceeds
 // the limit to finish a pair (see pairs.go). A watermark that rises after the last record counts as
-// a record.
+// a record, and so does each piece of a Job. Work also returns when the allowance is spent.
 func (t *Task) Work(limit int) (int, error) {
 	for n := 0; ; n++ {
 		if t.full() {
@@ -196,13 +208,23 @@ func (t *Task) Work(limit int) (int, error) {
 		}
 		in, risen := t.unfinished(), false
 		if in == nil {
-			if n >= limit {
+			if n >= limit || t.Spent() {
 				return n, nil
 			}
 			var err error
+			if t.Pending() {
+				err = t.resumeJob()
+				if err != nil {
+					return n, err
+				}
+				continue
+			}
 			risen, err = t.Advance()
 			if err != nil {
 				return n, err
+			}
+			if t.Pending() {
+				continue
 			}
 			in = t.earliest()
 		}
@@ -318,6 +340,7 @@ func LastRow(t *Task) int32 {
 // Output returns the messages emitted since the last call. The slice is valid until the task does
 // more work.
 func (t *Task) Output() []Message {
+	t.taken = max(t.taken, len(t.out))
 	out := t.pack(t.out)
 	t.out = t.out[:0]
 	return out
@@ -354,9 +377,13 @@ func (t *Task) Offsets() []Offset {
 			continue
 		}
 		times := t.times
+		if t.Pending() {
+			times = t.withJobs(in)
+		}
 		if in.watermarks != unknown() {
 			times = maps.Clone(times)
-			times[watermarkNotes[Firm]], times[watermarkNotes[Prompt]] = &in.watermarks[Firm], &in.watermarks[Prompt]
+			published := t.Position(in.topic).Watermarks
+			times[watermarkNotes[Firm]], times[watermarkNotes[Prompt]] = &published[Firm], &published[Prompt]
 			if in.newest >= 0 {
 				times[newestNote] = &in.newest
 			}

@@ -41,7 +41,10 @@ func (t *Task) Tick(now int64) error {
 
 // NeedsTicks reports whether the task may have work to do although no record arrives.
 func (t *Task) NeedsTicks() bool {
-	return t.Queued() > 0 || slices.ContainsFunc(t.timers, func(x *timer) bool { return x.clock == &t.Wall })
+	if t.Queued() > 0 || t.Pending() {
+		return true
+	}
+	return slices.ContainsFunc(t.timers, func(x *timer) bool { return x.clock == &t.Wall })
 }
 
 // Resume schedules the wall-clock timers as if the task had run from began until now.
@@ -70,6 +73,8 @@ func (t *Task) fire(wall bool) error {
 		now := *x.clock
 		switch {
 		case (x.clock == &t.Wall) != wall || now < max(0, x.next):
+			continue
+		case wall && t.Pending(): // the timer could close a window that the job has results for
 			continue
 		case x.next < 0 && wall:
 			x.schedule(now, now)

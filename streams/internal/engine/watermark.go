@@ -53,11 +53,12 @@ const (
 // eventTime is the progress of an input in event time.
 type eventTime struct {
 	watermarks Watermarks
-	promises   []Promise // in offset order
-	latest     int64     // the event time of the last record
-	newest     int64     // the largest event time of a record, or -1; only if the input is retimed
-	samples    []int64   // the event time of every sampleLen-th record, oldest first
-	unsampled  int       // the number of records since the last sample
+	settled    Watermarks // the last watermarks whose results are complete; see Job
+	promises   []Promise  // in offset order
+	latest     int64      // the event time of the last record
+	newest     int64      // the largest event time of a record, or -1; only if the input is retimed
+	samples    []int64    // the event time of every sampleLen-th record, oldest first
+	unsampled  int        // the number of records since the last sample
 }
 
 // watcher is an operator that follows a watermark.
@@ -173,11 +174,17 @@ func (t *Task) Advance() (bool, error) {
 	if !t.risen {
 		return false, nil
 	}
-	t.Now, t.duplicates, t.origin = Message{Topic: t.inputs[0].topic, Partition: t.Partition, Offset: -1, Time: t.StreamTime}, nil, nil
+	t.withoutRecord()
 	if err := t.notify(); err != nil {
 		return true, err
 	}
 	return true, t.fire(false)
+}
+
+// withoutRecord prepares for work that no record causes.
+func (t *Task) withoutRecord() {
+	t.Now = Message{Topic: t.inputs[0].topic, Partition: t.Partition, Offset: -1, Time: t.StreamTime}
+	t.duplicates, t.origin = nil, nil
 }
 
 // foreseeable reports whether the input is a topic whose event times are known before its records
@@ -186,13 +193,15 @@ func (in *input) foreseeable() bool {
 	return !in.source.Internal && (!in.retimed || in.timeOf != nil)
 }
 
-// notify calls the operators whose watermarks have risen.
+// notify calls the operators whose watermarks have risen. It stops at a pending job.
 func (t *Task) notify() error {
 	if !t.risen {
 		return nil
 	}
-	t.risen = false
 	for _, w := range t.watchers {
+		if t.Pending() {
+			return nil
+		}
 		watermark := int64(math.MaxInt64)
 		for _, x := range w.inputs {
 			watermark = min(watermark, x.in.watermarks[x.Lane]-x.LagMs)
@@ -217,6 +226,13 @@ func (t *Task) notify() error {
 			return err
 		}
 	}
+	if t.Pending() {
+		return nil
+	}
+	t.risen = false
+	for _, in := range t.inputs {
+		in.settled = in.watermarks
+	}
 	return nil
 }
 
@@ -235,6 +251,9 @@ func (t *Task) ahead(in *input) bool {
 // Position returns the progress of an input, including uncommitted work. Its End is not set.
 func (t *Task) Position(topic string) Position {
 	in := t.input(topic)
+	if t.Pending() {
+		return Position{Next: in.next, Watermarks: in.settled}
+	}
 	return Position{Next: in.next, Watermarks: in.watermarks}
 }
 

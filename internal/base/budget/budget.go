@@ -1,0 +1,202 @@
+// Package budget divides the memory of a process among its queries, tasks and requests.
+//
+// A process has one Budget. It is half of Go's memory limit, and follows that limit when it changes. The
+// other half is for garbage, and for memory that is too small to count.
+//
+// A user of memory chooses one of three methods:
+//
+//	Account.Fit     for memory that can shrink, such as a cache. It never waits or fails.
+//	Account.Need    for memory that cannot shrink. It fails, and only its caller must stop.
+//	Budget.Acquire  for one step that needs no further memory to complete. It waits.
+//
+// The package only counts. It allocates and frees nothing.
+package budget
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"runtime/debug"
+	"slices"
+	"sync"
+)
+
+// unlimitedBytes is the size of a budget in a process without a memory limit.
+const unlimitedBytes = 1 << 30
+
+// NoLimit is Go's memory limit in a process that has none.
+const NoLimit = math.MaxInt64
+
+// ErrExhausted matches the error of Account.Need.
+var ErrExhausted = errors.New("the memory budget of the process is exhausted")
+
+// Pool is a part of a budget. Memory that is held for long has its own pools, so that it cannot starve
+// the work in progress.
+type Pool int
+
+// The pools of a budget.
+const (
+	Buffers Pool = iota // records and changes in flight
+	Caches              // data that is also on disk or in the cluster
+	Storage             // the write buffers and the block cache of storage engines
+	steps               // see Budget.Acquire
+)
+
+// eighths holds the size of each pool.
+var eighths = [...]int{Buffers: 3, Caches: 2, Storage: 2, steps: 1}
+
+// Budget is the memory of a process. It is safe for concurrent use.
+type Budget struct {
+	limit func() int64
+
+	mu       sync.Mutex
+	accounts [steps][]*Account
+	needed   int // the sum of Account.needed
+	acquired int
+	waiting  []*waiter // oldest first
+}
+
+// New returns a budget that follows Go's memory limit. A process should call it once.
+func New() *Budget {
+	return &Budget{limit: func() int64 { return debug.SetMemoryLimit(-1) }}
+}
+
+// WithLimit returns a budget for a fixed memory limit, or for NoLimit.
+func WithLimit(bytes int64) *Budget {
+	return &Budget{limit: func() int64 { return bytes }}
+}
+
+func (b *Budget) size() (bytes int, limited bool) {
+	limit := b.limit()
+	if limit == NoLimit {
+		return unlimitedBytes, false
+	}
+	return int(min(limit/2, math.MaxInt)), true
+}
+
+// Size returns the current size of a pool in bytes.
+func (b *Budget) Size(p Pool) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.sizeOf(p)
+}
+
+func (b *Budget) sizeOf(p Pool) int {
+	size, limited := b.size()
+	if limited {
+		size = max(0, size-b.needed)
+	}
+	return size / 8 * eighths[p]
+}
+
+const (
+	// headroom is the factor by which an account may grow between two calls of Fit.
+	headroom = 4
+	// wantedBytesMin is what an account asks for while it uses nothing.
+	wantedBytesMin = 256 << 10
+	// An account forgets one part in peakDecay of its peak with each call of Fit.
+	peakDecay = 64
+)
+
+// Account is the memory of one user of a pool.
+type Account struct {
+	budget  *Budget
+	pool    Pool
+	peak    int
+	wanted  int
+	granted int
+	needed  int
+}
+
+// Open returns a new account. The caller must close it.
+func (b *Budget) Open(p Pool) *Account {
+	a := &Account{budget: b, pool: p}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.accounts[p] = append(b.accounts[p], a)
+	return a
+}
+
+// Close returns the memory of the account to the budget.
+func (a *Account) Close() {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.accounts[a.pool] = slices.DeleteFunc(b.accounts[a.pool], func(other *Account) bool { return other == a })
+	b.needed -= a.needed
+	a.needed = 0
+	b.admit()
+}
+
+// Fit reports how many bytes the account uses, and returns how many it may use until the next call. The
+// caller must shrink if the result is smaller. It should call Fit at least every few seconds.
+//
+// Accounts that want more than the pool has get equal shares. An account that exceeds its share loses the
+// excess with its next call, and the others receive it only then. The result can therefore be 0, and each
+// caller needs a small minimum with which it makes progress.
+func (a *Account) Fit(used int) int {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	size := b.sizeOf(a.pool)
+	a.peak = max(used, a.peak-a.peak/peakDecay)
+	a.wanted = max(wantedBytesMin, headroom*min(a.peak, size/headroom+1))
+	free, wanted := size, 0
+	for _, other := range b.accounts[a.pool] {
+		wanted += other.wanted
+		if other != a {
+			free -= other.granted
+		}
+	}
+	a.granted = max(0, min(a.wanted, free))
+	if wanted > size {
+		a.granted = min(a.granted, share(size, b.accounts[a.pool]))
+	}
+	return a.granted
+}
+
+// Reset reports that the account has finished its work, and returns its share immediately.
+func (a *Account) Reset() {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	a.peak, a.wanted, a.granted = 0, 0, 0
+}
+
+// share returns the largest amount that each account can have, if those that want less leave the rest
+// to the others.
+func share(size int, accounts []*Account) int {
+	for level := size / max(1, len(accounts)); ; {
+		rest, hungry := size, 0
+		for _, a := range accounts {
+			if a.wanted <= level {
+				rest -= a.wanted
+			} else {
+				hungry++
+			}
+		}
+		if hungry == 0 || rest/hungry <= level {
+			return level
+		}
+		level = rest / hungry
+	}
+}
+
+// Need sets the number of bytes without which the account cannot work. All pools shrink by that amount.
+// Need fails if the needs of all accounts would exceed the budget. It never fails for a smaller amount
+// than before, or in a process without a memory limit.
+func (a *Account) Need(bytes int) error {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	others := b.needed - a.needed
+	size, limited := b.size()
+	if limited && bytes > a.needed && bytes > size-others {
+		return fmt.Errorf("%w: %d MiB are needed, and %d of %d MiB are available; "+
+			"raise the memory limit (moldau.service.memory.bytes for a service of a node, or else GOMEMLIMIT)",
+			ErrExhausted, bytes>>20, max(0, size-others)>>20, size>>20)
+	}
+	b.needed = others + bytes
+	a.needed = bytes
+	b.admit()
+	return nil
+}
