@@ -94,6 +94,27 @@ func (f *avroFormat) unmarshal(payload []byte, into any) error {
 	if err != nil {
 		return err
 	}
+	return f.decode(s, payload, into)
+}
+
+// resolve returns a function that decodes the payloads of a writer as if they had the schema of f.
+func (f *avroFormat) resolve(writer *avroFormat) (func(payload []byte, into any) error, error) {
+	from, err := writer.values()
+	if err != nil {
+		return nil, err
+	}
+	to, err := f.values()
+	if err != nil {
+		return nil, err
+	}
+	s, err := avro.Resolve(from, to)
+	if err != nil {
+		return nil, err
+	}
+	return func(payload []byte, into any) error { return f.decode(s, payload, into) }, nil
+}
+
+func (f *avroFormat) decode(s *avro.Schema, payload []byte, into any) error {
 	rest, err := s.Decode(payload, into)
 	if missingField(err) && f.sharesField(into) { // a later version; an unrelated record would yield an empty struct
 		rest, err = s.Decode(payload, into, avro.SkipUnknown())

@@ -124,3 +124,14 @@ func (c *Codec) Fields(t reflect.Type) (written, dropped []string) {
 // the fields of an Avro record that are missing from a struct, but fails if all of them are
 // missing.
 func (c *Codec) Unmarshal(payload []byte, into any) error { return c.format.unmarshal(payload, into) }
+
+// ResolveTo returns a function like Unmarshal that applies the defaults, aliases and types of a reader schema. It
+// fails unless both schemas are Avro schemas, and the reader can read every value of c.
+func (c *Codec) ResolveTo(reader *Codec) (func(payload []byte, into any) error, error) {
+	from, fromAvro := c.format.(*avroFormat)
+	to, toAvro := reader.format.(*avroFormat)
+	if !fromAvro || !toAvro {
+		return nil, errors.New("only an Avro schema can be resolved")
+	}
+	return to.resolve(from)
+}

@@ -29,6 +29,7 @@ type App struct {
 	fingerprint   string       // digest of the input topics and the stores
 	writes        string       // digest of the output topics
 	layouts       map[string]string
+	revision      int // see revision06
 	shape         atomic.Pointer[shape]
 	paused        atomic.Bool
 	pacer         atomic.Pointer[pacer] // of the current session
@@ -38,9 +39,10 @@ type App struct {
 	// creating is held while a client is created. The clients share the options in Config.Client, and
 	// franz-go writes to the list in a kgo.ProducerBatchCompression option.
 	creating sync.Mutex
-	// Only the goroutine of Run uses sizes and ownSize.
-	sizes   sizes
-	ownSize int32 // max.message.bytes for internal topics; 0 means the cluster default
+	// Only the goroutine of Run uses sizes, ownSize and previous.
+	previous *storedTopology // nil unless storeTopology has yet to run
+	sizes    sizes
+	ownSize  int32 // max.message.bytes for internal topics; 0 means the cluster default
 
 	mu        sync.Mutex
 	tasks     map[string]*task // tasks that are running or starting on this instance
@@ -74,6 +76,7 @@ func NewApp(t *Topology, cfg Config) (*App, error) {
 	cfg.defaults(t.plan.App)
 	plan := *t.plan
 	plan.OnFailure, plan.OnLate, plan.DeadLetters = cfg.OnFailure, cfg.OnLate, cfg.DeadLetters
+	plan.FutureMs = futureMs(cfg.FutureMax)
 	var sinks []string
 	for _, sub := range plan.Subs {
 		sinks = append(sinks, sub.Sinks...)
@@ -81,7 +84,7 @@ func NewApp(t *Topology, cfg Config) (*App, error) {
 	slices.Sort(sinks)
 	a := &App{
 		cfg: cfg, built: &plan, fingerprint: fingerprint(&plan), writes: digest(sinks), layouts: layouts(&plan), sizes: sizes{},
-		tasks: map[string]*task{}, threads: threads{copies: map[int]*engine.Plan{}},
+		revision: revision06, tasks: map[string]*task{}, threads: threads{copies: map[int]*engine.Plan{}},
 		replicas: map[string]*replica{}, globals: map[string]engine.KV{}, state: "created",
 	}
 	a.shape.Store(&shape{plan: &plan, counts: map[string]int32{}})
@@ -162,7 +165,7 @@ func (a *App) run(ctx context.Context) error {
 	for _, warning := range a.built.Warnings {
 		a.cfg.Logger.Warn("the topology has an inexact operator", "cause", warning)
 	}
-	if err := a.prepare(ctx, cl); err != nil {
+	if err := a.prepare(ctx, cl, a.checkStart); err != nil {
 		return whileRunning(ctx, err)
 	}
 	if err := a.openLocalState(ctx, kadm.NewClient(cl)); err != nil {
@@ -201,7 +204,7 @@ func (a *App) run(ctx context.Context) error {
 			return why
 		}
 		if errors.Is(err, errMoreTopics) {
-			if err := a.prepare(ctx, cl); err != nil {
+			if err := a.prepare(ctx, cl, nil); err != nil {
 				return whileRunning(ctx, err)
 			}
 			continue
@@ -216,6 +219,15 @@ func (a *App) run(ctx context.Context) error {
 		case <-time.After(pause):
 		}
 	}
+}
+
+// checkStart returns an error if the instance must not use the state of its application.
+func (a *App) checkStart(ctx context.Context, cl *kgo.Client) error {
+	err := a.awaitOldInstances(ctx, kadm.NewClient(cl))
+	if err != nil {
+		return err
+	}
+	return a.checkTopology(ctx, cl)
 }
 
 // permanent is an error that a retry cannot fix.

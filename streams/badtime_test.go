@@ -75,6 +75,9 @@ func TestExtremeTimes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := streams.New("app")
+			if name == "ForwardAt" { // a watermark follows the times of the input
+				b.WithoutWatermarks()
+			}
 			s := timed(streams.From(b, "in", text{}, number{}))
 			add := func(_ string, ms, n int64) int64 {
 				if ms > limit {

@@ -62,7 +62,7 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 	}
 	info := subscriptionInfo{
 		Address: b.a.cfg.Advertise, Warm: b.a.warmTasks(), Topology: b.a.fingerprint, Writes: b.a.writes,
-		Layouts: b.a.layouts, Topics: reportedTopics(b.a.built), Revision: revision06,
+		Layouts: b.a.layouts, Topics: reportedTopics(b.a.built), Revision: b.a.revision,
 	}
 	meta.UserData, _ = json.Marshal(info) // every field has a JSON form
 	return meta.AppendTo(nil)

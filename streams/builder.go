@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -29,6 +30,7 @@ type Builder struct {
 	own             map[string]bool // stores declared with NewStore
 	likeKafka       bool            // see LikeKafkaStreams
 	idleMs          int64           // Watermarks.Idle, or 0 without watermarks
+	implicit        bool            // neither UseWatermarks nor WithoutWatermarks was called
 	frozen          bool            // Watermarks.Frozen
 	inexactJoins    bool            // Watermarks.InexactJoins
 	segmented       bool            // Watermarks.Segmented
@@ -40,6 +42,7 @@ type Builder struct {
 // group and the prefix of the internal topics.
 func New(app string) *Builder {
 	b := &Builder{app: app, codecs: map[reflect.Type]any{}, stores: map[string]*engine.StoreSpec{}, types: map[string]string{}, topics: map[string]string{}, own: map[string]bool{}}
+	b.idleMs, b.implicit = defaultIdle.Milliseconds(), true
 	if !nameRule().MatchString(app) {
 		b.fail(&node{op: "New", where: where()}, "invalid application id %q: it becomes part of topic names, so use only letters, digits, '.', '_' and '-'", app)
 	}
@@ -152,6 +155,7 @@ func (b *Builder) store(n *node, name string, kind engine.Kind, retentionMs int6
 	}
 	b.stores[name] = &engine.StoreSpec{
 		Name: name, Kind: kind, Topic: b.app + "-" + name + "-changelog", RetentionMs: retentionMs, Where: n.where, Layout: opLayout(n.op),
+		Operator: cmp.Or(n.name, name), Waiting: n.ordered,
 	}
 	b.checkInternalTopic(n, b.stores[name].Topic)
 	b.attachStore(n, name)
@@ -165,7 +169,12 @@ func requireCodec[T any](b *Builder, n *node, what string, codec Codec[T]) Codec
 		codec = codecFor[T](b)
 	}
 	switch t := reflect.TypeFor[T](); {
+	case codec != nil && (n.op == "To" || n.op == "ToEach"):
+		return externalCodec(codec)
+	case codec != nil && what != "keys": // the bytes of a key determine its partition
+		return internalCodec(b, codec)
 	case codec != nil:
+		return externalCodec(codec)
 	case t.Kind() == reflect.Func:
 		b.fail(n, "its %s are functions, such as the steps of a co-group, and cannot be stored or written: aggregate them with Steps, or apply each one to an empty aggregate with MapValues", what)
 	default:
@@ -189,6 +198,7 @@ func (b *Builder) Build() (*Topology, error) {
 	}
 	b.loops()
 	b.idleWindows()
+	b.omitUnusedWatermarks()
 	if len(b.errs) == 0 {
 		b.planWatermarks()
 	}
@@ -196,7 +206,10 @@ func (b *Builder) Build() (*Topology, error) {
 		return nil, errors.Join(b.errs...)
 	}
 	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together(), IdleMs: b.idleMs, Current: b.current, Warnings: b.warnings}
+	plan.ImplicitWatermarks = b.implicit && b.idleMs > 0
 	b.setDepths()
+	b.markTimed()
+	b.setUpstream()
 	part := b.subTopologies()
 	subs := map[int]*engine.Sub{}
 	for i, n := range b.nodes {
@@ -227,6 +240,25 @@ func (b *Builder) Build() (*Topology, error) {
 		}
 	}
 	return &Topology{plan}, nil
+}
+
+// setUpstream sets the Upstream of each store.
+func (b *Builder) setUpstream() {
+	for _, m := range b.copartitionings {
+		if m.store == nil {
+			continue
+		}
+		m.store.Upstream = nil
+		seen := map[*node]bool{}
+		for _, n := range m.nodes {
+			b.upstream(n, func(from *node) bool {
+				if from.source != nil && !from.source.Internal {
+					m.store.Upstream = append(m.store.Upstream, from.source)
+				}
+				return false
+			}, seen)
+		}
+	}
 }
 
 // setDepths sets the Depth of each store.

@@ -155,7 +155,8 @@ func (s *session) commitAll(ctx context.Context) error {
 	s.a.mu.Unlock()
 	if late > 0 && time.Since(s.warned) >= lateWarningEvery {
 		s.warned = time.Now()
-		s.a.cfg.Logger.Warn("records arrived after the grace period and are not in the results: see Grace, Late and the metrics", "in_this_commit", late)
+		s.a.cfg.Logger.Warn("records arrived after the grace period or are far in the future, and are not in the "+
+			"results: see Grace, Late, FutureMax and the metrics", "in_this_commit", late)
 	}
 	for _, t := range tasks {
 		if err := t.Committed(s.endsOf(t)); err != nil {

@@ -89,6 +89,16 @@ type Config struct {
 	// OnLate decides how to handle a record that is counted as late. Skip does nothing more, which is the
 	// default. Its Failure has the stage "late".
 	OnLate func(Failure) Decision
+	// FutureMax is how far an event time may be after the wall clock. A record with a later time counts as late, and
+	// reaches no operator. That applies only to the topics that feed an operator with a clock, such as a window. The
+	// default is one hour, and a negative value sets no limit.
+	FutureMax time.Duration
+	// NewStores names the stores, or their operators, that may start empty although the application has already
+	// processed a part of their input.
+	NewStores []string
+	// SkipTopologyCheck neither stores the topology nor compares it with the stored one. It is for a program that
+	// checks the changes of its topologies itself.
+	SkipTopologyCheck bool
 	// OnDeleted is called when a task continues after records that were deleted before it read them. The
 	// application also logs and counts them.
 	OnDeleted func(Deleted)
@@ -133,10 +143,10 @@ func (c *Config) defaults(app string) {
 
 func defaultDeadLetters(app string) string { return app + "-dead-letters" }
 
-func (a *App) newClient() (*kgo.Client, error) {
+func (a *App) newClient(more ...kgo.Opt) (*kgo.Client, error) {
 	a.creating.Lock()
 	defer a.creating.Unlock()
-	return kgo.NewClient(a.cfg.options()...)
+	return kgo.NewClient(a.cfg.options(more...)...)
 }
 
 func (c *Config) options(more ...kgo.Opt) []kgo.Opt {

@@ -18,3 +18,6 @@ func (a *App) QueuedBytes() (n int64) {
 	}
 	return n
 }
+
+// ForgetRevision makes the instance join like version 0.5.0.
+func (a *App) ForgetRevision() { a.revision = 0 }

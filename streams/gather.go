@@ -12,7 +12,7 @@ type Runs struct {
 	SliceMs int64
 	// BeforeWindows must be set if tumbling or hopping windows follow in the same task. Their size and their
 	// advance must be multiples of SliceMs, and GraceMs must be their grace period. It needs
-	// Builder.UseWatermarks.
+	// watermarks.
 	BeforeWindows bool
 	GraceMs       int64
 }
@@ -34,7 +34,7 @@ func Gather[K, V, K2, V2 any](s Stream[K, V], by Runs, make func(task Task, emit
 		b.fail(n, "its stores must not be expiring")
 	}
 	if by.BeforeWindows && (b.idleMs == 0 || by.SliceMs <= 0) {
-		b.fail(n, "before windows, it needs Runs.SliceMs and watermarks: call UseWatermarks before the first operator")
+		b.fail(n, "before windows, it needs Runs.SliceMs and watermarks: remove WithoutWatermarks")
 	}
 	if by.SliceMs <= 0 {
 		by.SliceMs = math.MaxInt64

@@ -43,7 +43,7 @@ func TestHeldRecordFails(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := streams.New("app")
+			b := streams.New("app").WithoutWatermarks() // the topic other is silent
 			failBad(hold(b, streams.From(b, "in", text{}, number{}))).To("out")
 			d := streamstest.New(t, build(t, b), streamstest.OnFailure(toDeadLetters))
 			in := streamstest.Input(d, "in", text{}, number{})

@@ -12,7 +12,7 @@ import (
 
 // InOrder forwards the records of each task in timestamp order, for an operator whose table a stream
 // joins. Unlike Sequence, it does not wait for records that have not been produced, and no record is late.
-// It has no effect without Builder.UseWatermarks, or unless the stream comes from a repartition topic.
+// It has no effect without watermarks, or unless the stream comes from a repartition topic.
 func (s Stream[K, V]) InOrder(name string) Stream[K, V] {
 	b, from := s.b, s.p
 	if !b.needsOrder(&node{parents: []*node{from.n}}) {

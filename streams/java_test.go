@@ -21,7 +21,7 @@ var libs = flag.String("kafka-streams", "", "directory with the jars of testdata
 
 // likeJava builds the topologies of testdata/java/Topologies.java.
 func likeJava(t *testing.T) *streams.Topology {
-	b := streams.New("go")
+	b := streams.New("go").WithoutWatermarks()
 	clicks, buys := streams.From(b, "clicks", text{}, number{}), streams.From(b, "buys", text{}, number{})
 	prices, stock := streams.TableFrom(b, "prices", text{}, number{}), streams.TableFrom(b, "stock", text{}, number{})
 	sum := func(a, b int64) int64 { return a + b }

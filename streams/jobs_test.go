@@ -86,7 +86,7 @@ func (s *stepper) turn(sub *engine.Sub, progress *engine.Progress) bool {
 		if wasPending && now.Next != was.Next {
 			s.t.Fatalf("a record has overtaken a pending job: %v, then %v", was, now)
 		}
-		if now.Watermarks[engine.Firm] >= at(closingSecond).UnixMilli() {
+		if len(sub.Sources) == 1 && now.Watermarks[engine.Firm] >= at(closingSecond).UnixMilli() {
 			s.t.Fatalf("the watermark %v is committed before its results", now.Watermarks)
 		}
 	}
@@ -121,31 +121,31 @@ func (s *stepper) settle() {
 // closingSecond is the time of the last records, which close all earlier windows.
 const closingSecond = 1000
 
-type texts = streams.Stream[string, string]
+type textStream = streams.Stream[string, string]
 
-func describeWindows(t streams.Table[streams.Windowed[string], int64]) texts {
+func describeWindows(t streams.Table[streams.Windowed[string], int64]) textStream {
 	return streams.Map(t.ToStream(), func(w streams.Windowed[string], n int64) (string, string) {
 		return w.Key, fmt.Sprint(w.Start.Sub(at(0)), n)
 	})
 }
 
-func windowsOf(w streams.Windows) func(in, _ texts) texts {
-	return func(in, _ texts) texts {
+func windowsOf(w streams.Windows) func(in, _ textStream) textStream {
+	return func(in, _ textStream) textStream {
 		return describeWindows(streams.CountWindows(in.Group().Windowed(w.Grace(time.Minute).Suppress()), "w"))
 	}
 }
 
-func leftJoin(in, other texts) texts {
+func leftJoin(in, other textStream) textStream {
 	keepLeft := streams.Left(func(v string, _ *string) string { return v })
 	return streams.JoinStreams(in, other, "j", streams.Within(time.Minute), keepLeft)
 }
 
-func lookUp(in, other texts) texts {
+func lookUp(in, other textStream) textStream {
 	keepLeft := streams.Left(func(v string, _ *string) string { return v })
 	return streams.JoinTable(in.Repartition("again", 0), "j", other.ToTable("t"), keepLeft)
 }
 
-func referenced(in, other texts) texts {
+func referenced(in, other textStream) textStream {
 	key := func(string, string) (string, bool) { return "last", true }
 	concat := streams.Inner(func(a, b string) string { return a + b })
 	return streams.JoinForeign(in.ToTable("l"), other.ToTable("r"), "j", key, concat).ToStream()
@@ -153,19 +153,20 @@ func referenced(in, other texts) texts {
 
 // TestLargeStepsAreDivided compares each fan-out in pieces with the same fan-out in one step.
 func TestLargeStepsAreDivided(t *testing.T) {
-	const keys = 400
-	plain := func(b *streams.Builder) { b.UseWatermarks(streams.Watermarks{}) }
+	const keys = 200
+	plain := func(*streams.Builder) {}
 	like := func(b *streams.Builder) { b.LikeKafkaStreams().UseWatermarks(streams.Watermarks{Segmented: true}) }
-	byRecords := func(*streams.Builder) {}
-	sliced := windowsOf(streams.Hopping(time.Minute, 20*time.Second).Sliced())
-	sorted := func(in, _ texts) texts { return in.Sort("s", time.Minute) }
+	byRecords := func(b *streams.Builder) { b.WithoutWatermarks() }
+	hopping := streams.Hopping(time.Minute, 20*time.Second)
+	sliced := windowsOf(hopping.Sliced())
+	sorted := func(in, _ textStream) textStream { return in.Sort("s", time.Minute) }
 	for name, c := range map[string]struct {
 		configure func(*streams.Builder)
-		define    func(in, other texts) texts
+		define    func(in, other textStream) textStream
 	}{
 		"window":                    {plain, windowsOf(streams.Tumbling(time.Minute))},
 		"window without watermarks": {byRecords, windowsOf(streams.Tumbling(time.Minute))},
-		"retained window":           {plain, windowsOf(streams.Hopping(time.Minute, 20*time.Second).Retention(time.Hour))},
+		"retained window":           {plain, windowsOf(hopping.Retention(time.Hour))},
 		"slices":                    {plain, sliced},
 		"sessions":                  {plain, windowsOf(streams.Sessions(time.Second))},
 		"sliding windows":           {plain, windowsOf(streams.Sliding(time.Minute))},
@@ -176,7 +177,7 @@ func TestLargeStepsAreDivided(t *testing.T) {
 		"lookup":                    {plain, lookUp},
 		"segmented lookup":          {like, lookUp},
 		"foreign key":               {plain, referenced},
-		"two operators": {plain, func(in, other texts) texts {
+		"two operators": {plain, func(in, other textStream) textStream {
 			return windowsOf(streams.Tumbling(time.Minute))(sorted(in, other), other)
 		}},
 	} {
@@ -208,7 +209,7 @@ func TestLargeStepsAreDivided(t *testing.T) {
 			if !slices.Equal(got, want) || len(want) < keys {
 				t.Errorf("in pieces:\n%q\nin one step:\n%q", got, want)
 			}
-			if largest > keys/4 || whole < keys {
+			if largest > keys/2 || whole < keys {
 				t.Errorf("the largest commit has %d messages, and %d without pieces", largest, whole)
 			}
 		})

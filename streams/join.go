@@ -58,7 +58,7 @@ func (j Joiner[L, R, O]) outer(l L, hasLeft bool, r R, hasRight bool) (o O, ok b
 
 // JoinTable performs a stream-table join: it looks up the key of each record in the table. Only
 // records of the stream produce results. In a versioned table, the lookup uses the timestamp of the
-// record. With Builder.UseWatermarks, a record sees the updates that have its own timestamp.
+// record. With watermarks, a record sees the updates that have its own timestamp.
 func JoinTable[K, L, R, O any](s Stream[K, L], name string, t Table[K, R], j Joiner[L, R, O]) Stream[K, O] {
 	s = s.partitioned("JoinTable", name, j.left)
 	n := s.b.node("JoinTable", name, s.p.n, t.p.n)
@@ -144,6 +144,7 @@ func JoinTables[K, L, R, O any](l Table[K, L], r Table[K, R], j Joiner[L, R, O])
 	l.b.checkFunc(n, !j.given)
 	l.b.copartition(n)
 	q := Table[K, O]{b: l.b, p: &port[K, change[O]]{n: n}, key: l.key, stores: n.stores, writers: slices.Concat(l.writers, r.writers)}
+	q.versioned = l.versioned && r.versioned
 	q.read = func(task *engine.Task, p *priorView) getter[K, O] {
 		left, right := l.read(task, p), r.read(task, p)
 		return func(key K, at int64) (O, int64, bool) {

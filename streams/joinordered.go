@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
-// This file holds the stream-table join for Builder.UseWatermarks. A task processes its input topics
+// This file holds the stream-table join for watermarks. A task processes its input topics
 // in timestamp order, but a repartition topic delivers records in any order and at any time. The join
 // therefore holds back each record of the stream until both sides have reached its time. If the table
 // is ahead, the join finds the earlier row among the rows that the table has replaced since.
@@ -132,9 +132,14 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 			var found bool
 			if !r.nokey {
 				old, changed := x.firstChange(encoded, r.time+1)
-				if !changed {
-					row, _, found = get(r.key, r.time)
-				} else if old.Value != nil {
+				var version int64
+				if !changed || t.versioned {
+					row, version, found = get(r.key, r.time)
+				}
+				// A versioned table knows best, because it has the updates that were out of order. Its history may
+				// have ended, though.
+				known := found || version > 0
+				if changed && !known && old.Value != nil {
 					row, found = decode(task, right, detachRight(old.Value)), true
 				}
 			}

@@ -55,7 +55,8 @@ func TestOtherLayouts(t *testing.T) {
 			in = in.Filter(func(_, v string) bool { return v != "" })
 		}
 		streams.CountWindows(in.Group().Windowed(w), "windows")
-		app, err := streams.NewApp(build(t, b), streams.Config{Brokers: seeds})
+		config := streams.Config{Brokers: seeds, SkipTopologyCheck: true} // so that only the group compares
+		app, err := streams.NewApp(build(t, b), config)
 		if err != nil {
 			t.Fatal(err)
 		}

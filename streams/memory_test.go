@@ -26,15 +26,15 @@ func newApp(t *testing.T, b *streams.Builder, config streams.Config) *streams.Ap
 
 func TestApplicationBeyondTheBudgetFailsAlone(t *testing.T) {
 	large := strings.Repeat("x", 100_000)
-	for cause, define := range map[string]func(in texts){
-		"one step": func(in texts) {
+	for cause, define := range map[string]func(in textStream){
+		"one step": func(in textStream) {
 			streams.FlatMapValues(in, func(_ string, yield func(string)) {
 				for range 1000 {
 					yield(large)
 				}
 			}).To("large")
 		},
-		"the state": func(in texts) { streams.MapValues(in, func(string) string { return large }).ToTable("all") },
+		"the state": func(in textStream) { streams.MapValues(in, func(string) string { return large }).ToTable("all") },
 	} {
 		t.Run(cause, func(t *testing.T) {
 			seeds := brokers(t, 2, "small-in", "small-out", "large")
@@ -70,7 +70,8 @@ func TestJoinWhoseQueuesExceedTheBudget(t *testing.T) {
 	value := make([]byte, 5000)
 	for i := range 2 * keys {
 		topic := []string{"table", "stream"}[i/keys]
-		cl.Produce(t.Context(), &kgo.Record{Topic: topic, Key: fmt.Append(nil, i%keys), Value: value, Timestamp: at(i)}, nil)
+		r := &kgo.Record{Topic: topic, Key: fmt.Append(nil, i%keys), Value: value, Timestamp: at(i)}
+		cl.Produce(t.Context(), r, nil)
 	}
 	if err := cl.Flush(t.Context()); err != nil {
 		t.Fatal(err)
@@ -85,7 +86,8 @@ func TestJoinWhoseQueuesExceedTheBudget(t *testing.T) {
 	}))
 	streams.GroupBy(joined, func(_, v string) string { return v }).Count("count").To("out")
 	memory := budget.WithLimit(4 << 20)
-	app = newApp(t, b, streams.Config{Brokers: seeds, Memory: memory, Stores: disk.NewEngine(memory).Above(t.TempDir(), 1<<20)})
+	stores := disk.NewEngine(memory).Above(t.TempDir(), 1<<20)
+	app = newApp(t, b, streams.Config{Brokers: seeds, Memory: memory, Stores: stores})
 	start(t, app)
 	await(t, seeds, "out", sortedText(map[string]int{"all": keys}))
 	if queued.Load() > 4<<20 {

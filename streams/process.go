@@ -101,7 +101,7 @@ func (c *Context[K, V]) ForwardAt(key K, value V, at time.Time) {
 func (c *Context[K, V]) Partition() int32 { return c.task.Partition }
 
 // StreamTime returns the largest record timestamp seen so far. Downstream of ExtractTimestamp, it
-// considers only the records that reached this operator. With Builder.UseWatermarks, it is the watermark.
+// considers only the records that reached this operator. With watermarks, it is the watermark.
 func (c *Context[K, V]) StreamTime() time.Time { return timeOf(*c.clock) }
 
 // Punctuate schedules a stream-time punctuation: it calls f whenever StreamTime passes a multiple

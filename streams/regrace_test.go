@@ -55,6 +55,9 @@ func TestAnotherGrace(t *testing.T) {
 							}
 						}
 						b := streams.New("graces")
+						if name == "left join" { // the topic other is silent
+							b.WithoutWatermarks()
+						}
 						topology(b, streams.From(b, "in", text{}, text{}), graces[i])
 						app, err := streams.NewApp(build(t, b), streams.Config{Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer}})
 						if err != nil {

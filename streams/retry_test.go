@@ -106,7 +106,7 @@ func TestTemporaryFailuresEverywhere(t *testing.T) {
 			return fmt.Errorf("cannot look up the key: %w", streams.Temporary(errUnreachable))
 		}
 	}
-	b := streams.New("app")
+	b := streams.New("app").WithoutWatermarks() // one input advances the time
 	byLength := func(_, v string) time.Time { return at(len(v)) }
 	left := streams.From(b, "left", text{}, shaky{fail: once()}).ExtractTimestamp(byLength)
 	right := streams.From(b, "right", text{}, shaky{fail: once()}).ExtractTimestamp(byLength)

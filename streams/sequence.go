@@ -11,7 +11,7 @@ import (
 const tieWaitShare = 4
 
 // Sequence forwards the records of each task in the order of their positions, whatever their order of
-// arrival. It needs Builder.UseWatermarks. Like Transform, it is meant for programs that generate
+// arrival. It needs watermarks. Like Transform, it is meant for programs that generate
 // topologies, and never causes a repartition topic.
 //
 // A position is a time in milliseconds, and bytes that order the records with the same time. Records
@@ -24,7 +24,7 @@ func (s Stream[K, V]) Sequence(name string, position func(V) (ms int64, tie []by
 	n := b.node("Sequence", name, from.n)
 	b.checkFunc(n, position == nil)
 	if b.idleMs == 0 {
-		b.fail(n, "it needs watermarks: call UseWatermarks before the first operator")
+		b.fail(n, "it needs watermarks: remove WithoutWatermarks")
 	}
 	b.store(n, name, engine.Window, 0)
 	key, value := requireCodec(b, n, "keys", s.key), requireCodec(b, n, "values", s.value)

@@ -41,14 +41,17 @@ func TestStartupErrors(t *testing.T) {
 			build: func(b *streams.Builder, id string) {
 				streams.GroupBy(streams.From(b, id+"-in", text{}, text{}), func(_, v string) string { return v }).Count("counts")
 			},
-			want: []string{"instances with another topology are running under the id"},
+			want: []string{
+				"instances with another topology are running under the id",
+				"stop them first, or use a different application id",
+			},
 		},
 		"another application has the id": {
 			before: runCounting,
 			build: func(b *streams.Builder, id string) {
 				streams.From(b, id+"-in", text{}, text{}).Group().Count("others").To(id + "-out")
 			},
-			want: []string{"instances with another topology are running under the id", "stop them first, or use a different application id"},
+			want: []string{"the store others is new", "use a different application id"},
 		},
 		"a plain consumer is in the group": {
 			before: func(t *testing.T, id string, seeds []string) {

@@ -12,7 +12,8 @@ import (
 	"github.com/moldau/moldau/streams/streamstest"
 )
 
-var noon = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
+// noon precedes the virtual time of synctest, so that no record is in the future.
+var noon = time.Date(1999, 6, 1, 12, 0, 0, 0, time.UTC)
 
 func at(seconds int) time.Time { return noon.Add(time.Duration(seconds) * time.Second) }
 
@@ -131,7 +132,7 @@ func TestWindows(t *testing.T) {
 }
 
 func TestJoinStreams(t *testing.T) {
-	b := streams.New("app")
+	b := streams.New("app").WithoutWatermarks() // one input advances the time
 	l, r := streams.From(b, "l", text{}, text{}), streams.From(b, "r", text{}, text{})
 	name := func(s *string) string {
 		if s == nil {
@@ -241,7 +242,7 @@ func TestHistory(t *testing.T) {
 }
 
 func TestCogroupAndProcess(t *testing.T) {
-	b := streams.New("app")
+	b := streams.New("app").WithoutWatermarks() // the punctuation follows the record
 	clicks, buys := streams.From(b, "clicks", text{}, text{}), streams.From(b, "buys", text{}, number{})
 	all := streams.Cogroup(
 		streams.Part(clicks.Group(), "c", func(_, _ string, n int64) int64 { return n + 1 }),

@@ -24,12 +24,13 @@ type getter[K, V any] func(key K, at int64) (value V, time int64, ok bool)
 // Table is a changelog stream that holds the latest value of each key. It corresponds to KTable in
 // Kafka Streams.
 type Table[K, V any] struct {
-	b       *Builder
-	p       *port[K, change[V]]
-	key     Codec[K]
-	value   Codec[V]
-	stores  []string // the stores that read uses
-	writers []*node  // the operators that write these stores
+	b         *Builder
+	p         *port[K, change[V]]
+	key       Codec[K]
+	value     Codec[V]
+	stores    []string // the stores that read uses
+	versioned bool     // read returns the row as of a time
+	writers   []*node  // the operators that write these stores
 	// read returns the table's getter for a task. With a priorView, the getter sees the table as it
 	// was before the changes in flight (see diamond.go).
 	read func(*engine.Task, *priorView) getter[K, V]
@@ -67,6 +68,7 @@ func (s Stream[K, V]) toTable(op, name string, historyMs int64) Table[K, V] {
 	}
 	s.b.store(n, name, kind, historyMs)
 	t := Table[K, V]{b: s.b, p: &port[K, change[V]]{n: n}, key: requireCodec(s.b, n, "keys", s.key), value: requireCodec(s.b, n, "values", s.value), stores: []string{name}}
+	t.versioned = historyMs > 0
 	makeQueryable(t.b, name, t.key, t.key, t.value)
 	t = t.stored(func(task *engine.Task) getter[K, V] { return t.openStore(task, name, historyMs).get })
 	then(s.p, t.p, func(task *engine.Task, out func(rec[K, change[V]])) func(rec[K, V]) {
@@ -179,6 +181,7 @@ func GlobalFrom[K, V any](b *Builder, topic string, key Codec[K], value Codec[V]
 // view attaches a stateless operator to a table.
 func view[K, V, V2 any](t Table[K, V], op string, value Codec[V2], f func(K, V) (V2, bool)) Table[K, V2] {
 	q := Table[K, V2]{b: t.b, p: &port[K, change[V2]]{n: t.b.node(op, "", t.p.n)}, key: t.key, value: value, stores: t.stores, writers: t.writers}
+	q.versioned = t.versioned
 	q.read = func(task *engine.Task, p *priorView) getter[K, V2] {
 		get := t.read(task, p)
 		return func(key K, at int64) (v V2, when int64, ok bool) {

@@ -230,6 +230,12 @@ func (s *session) admit(ctx context.Context) error {
 	for {
 		select {
 		case r := <-s.ready:
+			if r.err == nil {
+				r.err = s.storeTopology(ctx)
+				if r.err != nil {
+					r.t.replica.mu.Unlock()
+				}
+			}
 			s.a.mu.Lock()
 			ours := s.a.tasks[r.t.name] == r.t
 			if ours && r.err == nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -40,7 +41,16 @@ func (a *App) openTask(r *replica, offsets []engine.Offset) (*engine.Task, error
 		}
 		plan.Subs, plan.Current = own.Matched(shape.given).Subs, own.Current
 	}
-	return engine.Open(&plan, plan.Subs[r.sub.ID], r.partition, offsets, r.stores, a.globals)
+	offsets, rewound := a.rewind(r, offsets)
+	t, err := engine.Open(&plan, plan.Subs[r.sub.ID], r.partition, offsets, r.stores, a.globals)
+	if err != nil {
+		return nil, err
+	}
+	t.Wall = time.Now().UnixMilli()
+	if rewound {
+		t.Republish()
+	}
+	return t, nil
 }
 
 func (a *App) copyFor(thread int) (*engine.Plan, error) {

@@ -39,18 +39,23 @@ const (
 // queues is the state of throttle.
 type queues struct {
 	account      *budget.Account
-	crowdedSince time.Time // zero unless the session is crowded
+	crowdedUntil time.Time // zero unless the session is crowded
 }
 
 // throttle limits the size of the tasks' queues.
 func (s *session) throttle() {
-	stalled, total := map[*engine.Task]bool{}, 0
+	stalled, total, fetching := map[*engine.Task]bool{}, 0, false
 	for _, t := range s.running() {
 		if !t.Stalled() {
 			continue
 		}
 		t.CopyQueues()
 		stalled[t] = true
+		if !hasSurplus(t) {
+			continue
+		}
+		_, _, _, waits := t.Waits()
+		fetching = fetching || waits
 		for _, source := range t.Sub.Sources {
 			total += t.QueuedBytes(source.Topic)
 		}
@@ -58,18 +63,24 @@ func (s *session) throttle() {
 	limit := max(queuesBytesMin, s.queues.account.Fit(total))
 	switch {
 	case total <= limit:
-		s.queues.crowdedSince = time.Time{}
-	case s.queues.crowdedSince.IsZero():
-		s.queues.crowdedSince = time.Now()
-	case s.mustUnqueue() && !s.worked:
+		s.queues.crowdedUntil = time.Time{}
+	case !fetching: // the tasks wait for slower partitions, which a crowded session does not fetch
+		s.queues.crowdedUntil = time.Now()
+	case s.queues.crowdedUntil.IsZero():
+		s.queues.crowdedUntil = time.Now().Add(crowdedMax)
+	}
+	if s.mustUnqueue() && !s.worked {
 		s.unqueue(stalled)
 	}
 	s.steer(stalled, min(queueBytesMax, limit))
 }
 
+// hasSurplus reports whether a task has more records than unqueue would leave it.
+func hasSurplus(t *engine.Task) bool { return t.Queued() > len(t.Sub.Sources) }
+
 // mustUnqueue reports whether the session must commit, so that throttle can discard the queues.
 func (s *session) mustUnqueue() bool {
-	return !s.queues.crowdedSince.IsZero() && time.Since(s.queues.crowdedSince) > crowdedMax
+	return !s.queues.crowdedUntil.IsZero() && !time.Now().Before(s.queues.crowdedUntil)
 }
 
 // unqueue discards the queues of the stalled tasks. The session must have no uncommitted work.
@@ -97,7 +108,7 @@ func (s *session) unqueue(stalled map[*engine.Task]bool) {
 	s.a.mu.Unlock()
 	s.cl.PauseFetchPartitions(stop)
 	s.cl.SetOffsets(from)
-	s.queues.crowdedSince = time.Time{}
+	s.queues.crowdedUntil = time.Time{}
 }
 
 // steer pauses and resumes the partitions. One queue may hold limit bytes.
@@ -136,9 +147,9 @@ func (s *session) flowOf(t *task, topic string, stalled bool, limit int) flow {
 		return unqueued
 	case queued > queueBytesMax, stalled && queued > limit, was == queueFull && queued >= limit/2:
 		return queueFull
-	case s.queues.crowdedSince.IsZero():
+	case s.queues.crowdedUntil.IsZero():
 		return flowing
-	case stalled && queued == 0 && t.engine.Queued() > len(t.engine.Sub.Sources):
+	case stalled && queued == 0 && hasSurplus(t.engine):
 		return flowing // its records let the task empty its other queues
 	}
 	return crowded

@@ -13,10 +13,11 @@ import (
 // extracted timestamps.
 //
 // For a tombstone, the function of receives the zero value. If it then panics, or returns a time
-// that is not after the Unix epoch, the record keeps its timestamp. With Builder.UseWatermarks, it
-// gets the time that Task.EstimatedTime describes instead.
+// that is not after the Unix epoch, the record gets the time that Task.EstimatedTime describes.
+// Without watermarks, it keeps its timestamp.
 func (s Stream[K, V]) ExtractTimestamp(of func(K, V) time.Time) Stream[K, V] {
-	estimates := s.b.idleMs > 0 && !s.b.frozen
+	b := s.b
+	estimates := func() bool { return b.idleMs > 0 && !b.frozen } // Build can turn off the watermarks
 	if n, peek := s.p.n, s.p.peek; peek != nil && n.source.TimeOf == nil {
 		n.source.TimeOf = func(m *engine.Message) (at int64) {
 			defer func() {
@@ -29,7 +30,7 @@ func (s Stream[K, V]) ExtractTimestamp(of func(K, V) time.Time) Stream[K, V] {
 				}
 			}()
 			k, v := peek(m)
-			if m.Value == nil && estimates {
+			if m.Value == nil && estimates() {
 				return timeOfNull(of, k, Untimed)
 			}
 			if m.Value == nil {
@@ -41,7 +42,7 @@ func (s Stream[K, V]) ExtractTimestamp(of func(K, V) time.Time) Stream[K, V] {
 	s = s.same("ExtractTimestamp", func(t *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
 		return func(r rec[K, V]) {
 			switch {
-			case r.null && estimates:
+			case r.null && estimates():
 				r.time = timeOfNull(of, r.key, t.EstimatedTime())
 			case r.null:
 				r.time = timeOfNull(of, r.key, r.time)

@@ -23,8 +23,9 @@ const startTimeout = 30 * time.Second
 // additionalRetentionMs is how much longer a changelog retains old versions than its table does.
 const additionalRetentionMs = 24 * 60 * 60 * 1000
 
-// prepare finds the topics, counts their partitions and creates the internal topics.
-func (a *App) prepare(ctx context.Context, cl *kgo.Client) error {
+// prepare finds the topics, counts their partitions and creates the internal topics. It calls check, unless
+// that is nil, before it changes anything.
+func (a *App) prepare(ctx context.Context, cl *kgo.Client, check func(context.Context, *kgo.Client) error) error {
 	adm := kadm.NewClient(cl)
 	given, err := a.given(ctx, adm)
 	if err != nil {
@@ -43,6 +44,11 @@ func (a *App) prepare(ctx context.Context, cl *kgo.Client) error {
 	}
 	if err := a.sinks(plan, given, counts); err != nil {
 		return err
+	}
+	if check != nil {
+		if err := check(ctx, cl); err != nil {
+			return err
+		}
 	}
 	plan.Counts = counts
 	a.reshape(&shape{plan, counts, given})
@@ -67,6 +73,12 @@ func (a *App) prepare(ctx context.Context, cl *kgo.Client) error {
 			if err := create(spec.Topic, sub.Count(counts), changelogConfig(spec)); err != nil {
 				return err
 			}
+		}
+	}
+	if a.previous != nil {
+		_, err := a.create(ctx, cl, topologyTopic(plan.App), 1, map[string]string{"cleanup.policy": "compact"})
+		if err != nil {
+			return err
 		}
 	}
 	if (a.cfg.OnFailure != nil || a.cfg.OnLate != nil) && a.cfg.DeadLetters != "" {

@@ -67,7 +67,7 @@ func (s Task) Observe(ms int64) { s.task.Observe(ms) }
 const Untimed = engine.Untimed
 
 // EstimatedTime returns the event time for the current record of an input topic, if that is Untimed. It
-// needs Builder.UseWatermarks. The result is the largest event time in the partition so far. If that is
+// needs watermarks. The result is the largest event time in the partition so far. If that is
 // within a minute of the record timestamps, it advances as they do.
 func (s Task) EstimatedTime() int64 { return s.task.EstimatedTime() }
 

@@ -31,7 +31,7 @@ func TestPromptStreamJoins(t *testing.T) {
 		"with grace": {within.Grace(time.Second), "a=102@5 b=3@6 a=9@7 c=400@17"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := streams.New("app").LikeKafkaStreams()
+			b := streams.New("app").LikeKafkaStreams().WithoutWatermarks() // one input advances the time
 			l, r := streams.From(b, "l", text{}, number{}), streams.From(b, "r", text{}, number{})
 			streams.JoinStreamsIf(l, r, "j", c.window, streams.Outer(pairOf), func(_, r int64) bool { return r != 9 }).To("out")
 			d := streamstest.New(t, build(t, b))

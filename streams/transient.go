@@ -43,6 +43,8 @@ type Transient struct {
 	OnFailure func(Failure) Decision
 	// OnLate is like Config.OnLate.
 	OnLate func(Failure) Decision
+	// FutureMax is like Config.FutureMax.
+	FutureMax time.Duration
 	// OnDeleted is like Config.OnDeleted.
 	OnDeleted func(Deleted)
 	// StateBytesMax is the maximum size of all stores. Zero means no limit.
@@ -157,6 +159,7 @@ func (x *transient) open(ctx context.Context, built *engine.Plan) error {
 	}
 	plan := *built
 	plan.OnFailure, plan.OnLate, plan.DeadLetters = x.cfg.OnFailure, x.cfg.OnLate, defaultDeadLetters(plan.App)
+	plan.FutureMs = futureMs(x.cfg.FutureMax)
 	if x.tasks, err = openLocalTasks(&plan, given, offsets, x.cfg.Emit); err != nil {
 		return err
 	}

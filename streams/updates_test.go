@@ -155,7 +155,7 @@ func showHeaders(d *streamstest.Driver, topic string) string {
 }
 
 func TestBufferedResultsKeepTheirHeaders(t *testing.T) {
-	b := streams.New("app")
+	b := streams.New("app").WithoutWatermarks() // the topic other is silent
 	in, other := streams.From(b, "in", text{}, text{}), streams.From(b, "other", text{}, text{})
 	streams.JoinStreams(in, other, "join", streams.Within(5*time.Second), streams.Left(func(l string, _ *string) string { return l })).To("unmatched")
 	streams.CountWindows(in.Group().Windowed(streams.Tumbling(10*time.Second).Suppress()), "tumbling").To("tumbling")

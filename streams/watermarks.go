@@ -28,21 +28,39 @@ type Watermarks struct {
 	Segmented bool
 }
 
-// UseWatermarks makes results independent of backlogs, restarts and the speed of tasks. Call it
-// before the first operator.
+// UseWatermarks sets the options of the watermarks, which make results independent of backlogs, restarts and the
+// speed of tasks. Call it before the first operator.
 //
-// By default, each operator takes its time from the newest record that it has seen, as in Kafka
-// Streams. With watermarks, it takes the time that all partitions upstream of it have reached. If
-// each input partition is in order within the grace period, no record is then late. A partition that
-// runs far ahead of the others is paused. A stream-table join whose input is repartitioned uses the
-// row that the table had at the time of the record.
+// Each operator takes the time that all partitions upstream of it have reached. If each input partition is in order
+// within the grace period, no record is late. A partition that runs far ahead of the others is paused. A stream-table
+// join whose input is repartitioned uses the row that the table had at the time of the record.
 func (b *Builder) UseWatermarks(w Watermarks) *Builder {
 	if len(b.nodes) > 0 {
 		b.fail(&node{op: "UseWatermarks", where: where()}, "call it before the first operator")
 	}
 	b.idleMs, b.frozen = cmp.Or(idleMs(w.Idle), defaultIdle.Milliseconds()), w.Frozen
 	b.inexactJoins, b.segmented = w.InexactJoins, w.Segmented
+	b.implicit = false
 	return b
+}
+
+// WithoutWatermarks makes each operator take its time from the newest record that it has seen, as in Kafka Streams.
+// After a backlog, windows behind a repartition topic then drop records as late, and joins can use other rows. Call it
+// before the first operator.
+func (b *Builder) WithoutWatermarks() *Builder {
+	if len(b.nodes) > 0 {
+		b.fail(&node{op: "WithoutWatermarks", where: where()}, "call it before the first operator")
+	}
+	b.idleMs, b.implicit = 0, false
+	return b
+}
+
+// omitUnusedWatermarks turns off the default watermarks if no operator depends on them. The instances are then
+// compatible with those of version 0.5.0.
+func (b *Builder) omitUnusedWatermarks() {
+	if b.implicit && !slices.ContainsFunc(b.nodes, func(n *node) bool { return n.timed || n.lookup }) {
+		b.idleMs = 0
+	}
 }
 
 // timing describes how an operator takes part in watermarks.
@@ -113,7 +131,8 @@ func (b *Builder) planWatermarks() {
 	}
 	for _, n := range b.nodes {
 		if n.op == "ExtractTimestamp" && !b.startsTime(n) {
-			b.fail(n, "with watermarks, it must apply to all records of its topics before they are stored or repartitioned: call it directly after From")
+			b.fail(n, "with watermarks, it must apply to all records of its topics before they are stored or "+
+				"repartitioned: call it directly after From")
 		}
 		if !n.timed {
 			continue

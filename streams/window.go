@@ -60,7 +60,7 @@ func Sessions(gap time.Duration) Windows {
 }
 
 // Grace sets the grace period, during which a window stays open for out-of-order records. By
-// default, a window closes as soon as a record with a timestamp after its end arrives.
+// default, a window closes as soon as the watermark passes its end.
 func (w Windows) Grace(d time.Duration) Windows { w.grace = max(0, d.Milliseconds()); return w }
 
 // Retention sets how long the result of a window stays in the store for queries after the window

@@ -30,8 +30,8 @@ import (
 // For Avro, a struct is encoded with the newest version for which the struct has every field. There
 // may be no such version, or that version may drop a struct field that another version has. The
 // codec then uses the newest version that drops no such field and has defaults for the fields that
-// are missing from the struct. If no version qualifies, Run returns an error. When a record is
-// decoded, struct fields that are missing from its version get the zero value.
+// are missing from the struct. If no version qualifies, Run returns an error. If the version of a
+// record lacks fields of the struct, the defaults and aliases of the version that has those fields apply.
 func Value[T any](r *serde.Registry, topic string) streams.Codec[T] {
 	return Subject[T](r, topic+"-value")
 }
@@ -44,7 +44,7 @@ func Key[T any](r *serde.Registry, topic string) streams.Codec[T] {
 }
 
 // Subject returns a codec that encodes with the schema of a subject. Pass it to streams.Use for
-// stores and repartition topics, which have no subject of their own.
+// stores and repartition topics, which have no subject of their own. See also streams.PartialCodec.
 func Subject[T any](r *serde.Registry, subject string) streams.Codec[T] {
 	return &codec[T]{registry: r, subject: subject, versions: map[int]*serde.Registered{}, losses: map[use]string{}}
 }
@@ -52,6 +52,9 @@ func Subject[T any](r *serde.Registry, subject string) streams.Codec[T] {
 type codec[T any] struct {
 	registry *serde.Registry
 	subject  string
+
+	readers sync.Map // caches the results of resolve by serde.ID
+	holds   sync.Map // caches the results of anyHolds by reflect.Type
 
 	mu       sync.Mutex
 	versions map[int]*serde.Registered // cache of fetched versions; nil marks a deleted version
@@ -215,9 +218,13 @@ func (c *codec[T]) Decode(b []byte) (v T, err error) {
 	if err != nil {
 		return v, readFailure(id, err)
 	}
+	unmarshal, err := c.reader(id, from)
+	if err != nil {
+		return v, err
+	}
 	if t := reflect.TypeFor[T](); t.Kind() == reflect.Pointer { // such as a generated Protobuf message
 		v = reflect.New(t.Elem()).Interface().(T)
-		return v, from.Unmarshal(payload, v)
+		return v, unmarshal(payload, v)
 	}
-	return v, from.Unmarshal(payload, &v)
+	return v, unmarshal(payload, &v)
 }

@@ -59,6 +59,17 @@ func PartitionsOf(topic string, n int) Option { return func(d *Driver) { d.sizes
 // Topics creates additional topics for the topology's patterns to match.
 func Topics(names ...string) Option { return func(d *Driver) { d.topics = names } }
 
+// WallClock sets the start of the wall clock, and limits event times as streams.Config.FutureMax does. By default, the
+// wall clock starts in 1970, and there is no such limit.
+func WallClock(start time.Time, futureMax time.Duration) Option {
+	return func(d *Driver) {
+		plan := *d.plan
+		plan.FutureMs = futureMax.Milliseconds()
+		d.plan = &plan
+		d.wall, d.began = start.UnixMilli(), start.UnixMilli()
+	}
+}
+
 // Faults injects crashes, lost disks and task takeovers. The seed determines the faults.
 func Faults(seed uint64) Option {
 	return func(d *Driver) { d.seed, d.rng = seed, rand.New(rand.NewPCG(seed, 0)) }

@@ -68,7 +68,7 @@ func windowed(s stream, name string, w streams.Windows, o operator) stream {
 
 // topology builds the operators of a program.
 func (p *program) topology() (*streams.Topology, error) {
-	b := streams.New("generated")
+	b := streams.New("generated").WithoutWatermarks()
 	streams.Use(b, streams.JSON[[]int64]{})
 	all := make([]any, len(p.operators))
 	for i, o := range p.operators {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/coordinator/group/internal/core"
+	"github.com/moldau/moldau/internal/protocol/streamsinfo"
 )
 
 // auditExpiry returns the check of a group for a step that may start the search for expired offsets, or nil. The
@@ -47,6 +48,8 @@ func (m *Machine) hasExpired(v core.View, topic string, o offsetState) bool {
 		return false
 	case o.expires >= 0:
 		return o.expires <= m.step.Now.Wall
+	case streamsinfo.IsPermanent(o.metadata):
+		return false
 	}
 	return max(o.commitTime, v.EmptySince)+m.cfg.OffsetsRetention.Milliseconds() <= m.step.Now.Wall
 }

@@ -2,11 +2,11 @@ package group
 
 import (
 	"slices"
-	"time"
 
 	"github.com/moldau/moldau/broker/coordinator/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/internal/protocol/streamsinfo"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
@@ -140,5 +140,5 @@ func (m *Machine) expired(r core.Retention, c committed) bool {
 		return m.step.Now.Wall >= at
 	}
 	since := max(c.commitTime, r.Since)
-	return m.step.Now.Wall-since >= int64(m.cfg.OffsetsRetention/time.Millisecond)
+	return m.step.Now.Wall-since >= m.cfg.OffsetsRetention.Milliseconds() && !streamsinfo.IsPermanent(c.metadata())
 }

@@ -1,6 +1,10 @@
 package streamsinfo
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+)
 
 // Protocol is the name of the partition assignor.
 const Protocol = "moldau-streams"
@@ -21,4 +25,14 @@ func Parse(userData []byte) *Topics {
 		return nil
 	}
 	return data.Topics
+}
+
+// PermanentNote is a name in the metadata of every offset that an application commits. Such an offset never expires,
+// because the application would add its input to its state again, or repeat its results.
+const PermanentNote = "moldau:permanent"
+
+// IsPermanent reports whether the metadata of an offset has PermanentNote. Applications encode it with Base64.
+func IsPermanent(metadata string) bool {
+	decoded, err := base64.StdEncoding.DecodeString(metadata)
+	return err == nil && bytes.Contains(decoded, []byte(PermanentNote))
 }

@@ -30,8 +30,8 @@ import (
 	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/setting"
-	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/sql/internal/upstream"
+	"github.com/moldau/moldau/streams"
 )
 
 // startAttemptTimeout limits one attempt to prepare and read the command topic.

@@ -251,6 +251,8 @@ func (r *runner) config(t *exec.Topology, replicas int16) streams.Config {
 		Logger: slog.New(queryLog{e.host.Logger.With("query", r.id).Handler(), r}),
 		Start:  r.startOffset, OnLate: t.OnLate, OnDeleted: t.OnDeleted, Threads: min(runtime.GOMAXPROCS(0), threadsDefault),
 	}
+	cfg.SkipTopologyCheck = true // the planner checks each change of a query
+	cfg.FutureMax = e.settings.Millis(setting.FutureMax)
 	if !slices.Contains(r.overrides, setting.Standbys) { // operators add standbys to existing queries
 		cfg.Standbys = int(e.settings.Number(setting.Standbys))
 	}

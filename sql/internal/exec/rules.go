@@ -33,6 +33,7 @@ func (b *builder) applyRules() {
 	if b.env.Rules.Ordered {
 		b.needs = needsOf(b.q)
 	}
+	b.b.WithoutWatermarks()
 	if b.env.Rules.Watermarks {
 		b.b.UseWatermarks(streams.Watermarks{
 			Idle: millis(b.env.Rules.IdleMs), Frozen: b.q.Mode == plan.PullStream && mayWithhold(b.q.Root),

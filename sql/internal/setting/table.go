@@ -52,6 +52,7 @@ const (
 	PullEnabled      = "ksql.pull.queries.enable"
 	InsertEnabled    = "ksql.insert.into.values.enabled"
 	TransientState   = "moldau.sql.transient.state.bytes"
+	FutureMax        = "moldau.sql.future.max.ms"
 	BackoffInitial   = "ksql.query.retry.backoff.initial.ms"
 	BackoffMax       = "ksql.query.retry.backoff.max.ms"
 	CommandTimeout   = "ksql.server.command.response.timeout.ms"
@@ -157,6 +158,9 @@ var serverSettings = sync.OnceValue(func() []service.Setting {
 		{Name: PushMax, Kind: service.Number, Default: "100", Doc: "Maximum number of push queries, PRINT statements and queries that read a topic, per server."},
 		{Name: PullMax, Kind: service.Number, Default: "1000", Doc: "Maximum number of concurrent pull queries on tables, per server."},
 		{Name: TransientState, Kind: service.Number, Default: "268435456", Doc: "Maximum size in bytes of the state of one query that is not persistent."},
+		{Name: FutureMax, Kind: service.Millis, Default: "3600000",
+			Doc: "How far an event time may be after the server's clock. In a query with windows or other " +
+				"operators that follow time, a later record is late. 0 means the default."},
 		{Name: PullEnabled, Kind: service.Bool, Default: "true", Doc: "Whether pull queries are allowed."},
 		{Name: InsertEnabled, Kind: service.Bool, Default: "true", Doc: "Whether INSERT … VALUES and /inserts-stream are allowed."},
 		{Name: FunctionsEnabled, Kind: service.Bool, Default: "true", Doc: "Whether CREATE FUNCTION is allowed."},

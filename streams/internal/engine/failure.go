@@ -1,6 +1,9 @@
 package engine
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // Decision is the action to take for a failed record.
 type Decision int
@@ -109,6 +112,9 @@ func (t *Task) Release(buffered Message, f func()) {
 }
 
 func (t *Task) decide(f Failure) error {
+	if errors.Is(f.Err, ErrFuture) {
+		return t.decideLate(f)
+	}
 	decision := Stop
 	if t.plan.OnFailure != nil && !Blameless(f.Err) {
 		decision = t.plan.OnFailure(f)

@@ -97,13 +97,13 @@ func (in *input) pop() {
 }
 
 // firstTime returns the time that orders the first record among the sources. A record without a
-// valid time goes first, so that it does not block other records.
-func (in *input) firstTime() int64 {
+// valid time, or from the future, goes first, so that it does not block other records.
+func (t *Task) firstTime(in *input) int64 {
 	at := in.first().Time
 	if in.timeOf != nil {
 		at = in.due
 	}
-	if !ValidTime(at) || in.first().Skip {
+	if !ValidTime(at) || in.first().Skip || t.future(at) {
 		return -1
 	}
 	return at
@@ -131,8 +131,8 @@ func (t *Task) findTimes() error {
 }
 
 // precedes reports whether the first record of in is due before that of another source.
-func (in *input) precedes(other *input) bool {
-	a, b := in.firstTime(), other.firstTime()
+func (t *Task) precedes(in, other *input) bool {
+	a, b := t.firstTime(in), t.firstTime(other)
 	return a < b || a == b && in.source.Precedence > other.source.Precedence
 }
 
@@ -142,7 +142,7 @@ func (t *Task) earliest() (in *input) {
 		switch {
 		case candidate.len() == 0 && candidate.added < candidate.until:
 			return nil
-		case candidate.len() > 0 && (in == nil || candidate.precedes(in)):
+		case candidate.len() > 0 && (in == nil || t.precedes(candidate, in)):
 			in = candidate
 		}
 	}
@@ -159,7 +159,7 @@ func (t *Task) Next() (topic string, at int64, err error) {
 		return "", 0, err
 	}
 	if in := t.earliest(); in != nil {
-		return in.topic, in.firstTime(), nil
+		return in.topic, t.firstTime(in), nil
 	}
 	return "", 0, nil
 }

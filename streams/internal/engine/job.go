@@ -34,9 +34,12 @@ type jobState struct {
 	cursor   []byte // the index key at which the pass continues; nil after the task was reopened
 }
 
+// jobPrefix starts the names of Job.notes.
+const jobPrefix = "job:"
+
 // notes returns the numbers of a pending job, by their names in the metadata of an offset.
 func (j *Job) notes() map[string]*int64 {
-	prefix := "job:" + j.name
+	prefix := jobPrefix + j.name
 	return map[string]*int64{
 		prefix + ":from": &j.from, prefix + ":to": &j.to, prefix + ":pass": &j.pass, prefix + ":done": &j.done,
 	}

@@ -1,6 +1,9 @@
 package engine
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // Kind is the type of a store. It determines the key format and the contents of the changelog. All
 // changelog formats are those of Kafka Streams.
@@ -19,12 +22,15 @@ const (
 type StoreSpec struct {
 	Name        string
 	Kind        Kind
-	Topic       string   // the changelog; empty if the store is not logged
-	RetentionMs int64    // history retention of a Versioned store
-	Where       string   // source location of the declaration
-	Inputs      []string // the topics whose records change the store
-	Layout      string   // describes the encoding; instances compare it
-	Depth       int      // maximum number of stateful operators downstream of the store in its task
+	Topic       string    // the changelog; empty if the store is not logged
+	RetentionMs int64     // history retention of a Versioned store
+	Where       string    // source location of the declaration
+	Inputs      []string  // the topics whose records change the store
+	Operator    string    // the name of the operator that declares the store
+	Waiting     bool      // its records wait for a watermark, so the store exists only with watermarks
+	Upstream    []*Source // the sources of external topics whose records reach the store
+	Layout      string    // describes the encoding; instances compare it
+	Depth       int       // maximum number of stateful operators downstream of the store in its task
 	// Headers makes the store keep, for each key, the headers of the record that last changed it.
 	// They are the record headers in the changelog, and a separate entry in the local state.
 	Headers bool
@@ -32,6 +38,13 @@ type StoreSpec struct {
 	// query.
 	Show  func(key, value []byte) (k, v any, err error)
 	Parse func(text string) ([]byte, error)
+}
+
+// Reads reports whether the records of an external topic reach the store.
+func (s *StoreSpec) Reads(topic string) bool {
+	return slices.ContainsFunc(s.Upstream, func(from *Source) bool {
+		return from.Topic == topic || (from.Match != nil && from.Match.MatchString(topic))
+	})
 }
 
 // Prefixes of local keys: for data, for headers, and for the time index of window stores.

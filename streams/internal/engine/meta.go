@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+
+	"github.com/moldau/moldau/internal/protocol/streamsinfo"
 )
 
 // metadataLenMax is the default of offset.metadata.max.bytes.
@@ -13,6 +15,8 @@ const metadataLenMax = 4096
 // metadata returns the offset metadata of a task: its clocks and its notes. It omits the notes if a
 // broker would reject the result as too long.
 func metadata(at int64, times map[string]*int64, notes map[string]int64) string {
+	times = maps.Clone(times)
+	times[streamsinfo.PermanentNote] = new(int64)
 	all := make(map[string]*int64, len(times)+len(notes))
 	maps.Copy(all, times)
 	for name, n := range notes { //det:ok builds a map

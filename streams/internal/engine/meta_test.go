@@ -17,7 +17,7 @@ func TestMetadataFits(t *testing.T) {
 		if len(text) > metadataLenMax || at != 5 || numbers["window"] != clock {
 			t.Fatalf("%d stores: %d bytes with the time %d and %v", stores, len(text), at, numbers)
 		}
-		if len(numbers) == stores+1 {
+		if len(numbers) == stores+2 { // with the clock and streamsinfo.PermanentNote
 			kept = stores
 		}
 	}

@@ -41,6 +41,10 @@ type Plan struct {
 	OnLate func(Failure) Decision
 	// IdleMs is the silence after which a partition is idle. It is 0 without watermarks.
 	IdleMs int64
+	// ImplicitWatermarks reports that the application has watermarks by default, and had none in version 0.5.0.
+	ImplicitWatermarks bool
+	// FutureMs is how far an event time may be after the wall clock, or 0 for no limit. See future.go.
+	FutureMs int64
 	// Counts holds the partition count of each topic. The caller sets it before it opens a task.
 	Counts map[string]int32
 	// Current, if it is not nil, receives each task that runs.
@@ -88,6 +92,8 @@ type Source struct {
 	// Retimed reports that operators replace the timestamp of every record, so the original
 	// timestamp need not be valid.
 	Retimed bool
+	// Timed reports that the records reach an operator with a clock. See future.go.
+	Timed bool
 	// Signed marks the repartition topic of a grouped table. See pairs.go.
 	Signed bool
 	// Packed marks a repartition topic whose records hold several rows. See pack.go.

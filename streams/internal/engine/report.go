@@ -7,17 +7,21 @@ var ErrLate = errors.New("the record is late: its time is behind the grace perio
 
 // Late counts the current record as late, and passes it to Plan.OnLate.
 func (t *Task) Late() {
+	t.must(t.decideLate(t.failure("late", ErrLate)))
+}
+
+func (t *Task) decideLate(f Failure) error {
 	t.Stats.Late++
 	if t.plan.OnLate == nil {
-		return
+		return nil
 	}
-	f := t.failure("late", ErrLate)
 	switch t.plan.OnLate(f) {
 	case Stop:
-		t.must(f)
+		return f
 	case DeadLetter:
 		t.copyToDeadLetters(f)
 	}
+	return nil
 }
 
 // Flag writes the current record to the dead-letter topic, if there is one. The record continues.

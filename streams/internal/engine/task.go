@@ -283,7 +283,14 @@ func (t *Task) process(in *input) (*Failure, error) {
 		if !ValidTime(at) {
 			at = -1
 		}
-		t.StreamTime, t.observed, t.flagged = max(t.StreamTime, at), math.MaxInt64, false
+		t.observed, t.flagged = math.MaxInt64, false
+		if !in.retimed {
+			t.checkFuture(in, at)
+		}
+		if t.future(at) {
+			at = -1
+		}
+		t.StreamTime = max(t.StreamTime, at)
 		in.process(&t.Now)
 		in.time = max(in.time, at)
 		t.observe(in, at)

@@ -98,16 +98,20 @@ func (t *Task) watch(w *watcher, dependencies []Dependency) {
 	}
 }
 
-// Observe reports the event time that an operator extracted from the current record.
-func (t *Task) Observe(at int64) { t.observed = min(t.observed, at) }
+// Observe reports the event time that an operator extracted from the current record. It aborts a record
+// from the future.
+func (t *Task) Observe(at int64) {
+	t.checkFuture(t.last, at)
+	t.observed = min(t.observed, at)
+}
 
 // observe raises the watermarks of an input topic after one of its records. at is the timestamp of
 // the record.
 func (t *Task) observe(in *input, at int64) {
-	if !in.retimed {
-		t.Observe(at)
+	if !in.retimed && at >= 0 {
+		t.observed = min(t.observed, at)
 	}
-	if t.plan.IdleMs == 0 || in.source.Internal || t.observed == math.MaxInt64 {
+	if t.plan.IdleMs == 0 || in.source.Internal || t.observed == math.MaxInt64 || t.future(t.observed) {
 		return
 	}
 	t.raise(in, atRecord(t.observed))
@@ -133,7 +137,9 @@ func (t *Task) Follow(p *Progress) (promised bool) {
 	t.limitMs = p.LimitMs
 	for _, in := range t.inputs {
 		if all := p.Promises[in.topic]; int(t.Partition) < len(all) {
-			promised = in.expect(all[t.Partition]) || promised
+			own := all[t.Partition]
+			own.Watermarks = t.withoutFuture(own.Watermarks) // another task has not been rewound yet
+			promised = in.expect(own) || promised
 		}
 	}
 	return promised
@@ -168,7 +174,7 @@ func (t *Task) Advance() (bool, error) {
 			in.promises = in.promises[1:]
 		}
 		if len(t.inputs) > 1 && in.len() > 0 && in.foreseeable() { // the record may wait long for older records of other inputs
-			t.raise(in, atRecord(in.firstTime()))
+			t.raise(in, atRecord(t.firstTime(in)))
 		}
 	}
 	if !t.risen {
@@ -245,7 +251,12 @@ func (t *Task) ahead(in *input) bool {
 	if len(t.inputs) == 1 {
 		return in.latest > t.limitMs
 	}
-	return in.firstTime() > t.limitMs && !slices.ContainsFunc(t.inputs, func(other *input) bool { return !other.source.Internal && !other.foreseeable() })
+	if t.firstTime(in) <= t.limitMs {
+		return false
+	}
+	return !slices.ContainsFunc(t.inputs, func(other *input) bool {
+		return !other.source.Internal && !other.foreseeable()
+	})
 }
 
 // Position returns the progress of an input, including uncommitted work. Its End is not set.

@@ -16,7 +16,7 @@ import (
 )
 
 func main() {
-	b := streams.New("regroup")
+	b := streams.New("regroup").WithoutWatermarks() // as in the releases, which permits a rolling upgrade
 	in := streams.From(b, "in", streams.String{}, streams.String{})
 	working := sync.OnceFunc(func() { fmt.Println("working") })
 	in.Peek(func(streams.Record[string, string]) { working() })

@@ -1,0 +1,215 @@
+package streams
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/base/sleep"
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+// ErrTopology matches the error of App.Run if the state of the application does not fit its topology.
+var ErrTopology = errors.New("the state of the application does not fit its topology")
+
+// checkTopology compares the topology with the stored one. It changes nothing in the cluster.
+func (a *App) checkTopology(ctx context.Context, cl *kgo.Client) error {
+	wanted := a.describeTopics()
+	if a.cfg.SkipTopologyCheck || len(wanted) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for {
+		err := a.compareTopology(ctx, cl, wanted)
+		if !kerr.IsRetriable(err) || sleep.For(ctx, leaderPause) != nil { // another instance may be creating the topics
+			return err
+		}
+	}
+}
+
+func (a *App) compareTopology(ctx context.Context, cl *kgo.Client, wanted map[string]storedTopic) error {
+	stored, err := a.readTopology(ctx, kadm.NewClient(cl))
+	if err != nil {
+		return fmt.Errorf("cannot read the stored topology in %s: %w", topologyTopic(a.built.App), err)
+	}
+	a.previous = &stored
+	if len(stored.Topics) == 0 {
+		return nil
+	}
+	c := &comparison{a: a, cl: cl, stored: stored.Topics, wanted: wanted}
+	err = cmp.Or(c.compareExisting(ctx), c.compareNew(ctx))
+	if err != nil {
+		return fmt.Errorf("cannot compare the topology with the stored one: %w", err)
+	}
+	if len(c.differences) > 0 {
+		return fmt.Errorf("%w: %s. To rebuild all state from the input instead, run kafka-streams-application-reset. "+
+			"If the state belongs to another application, use a different application id",
+			ErrTopology, strings.Join(c.differences, "; "))
+	}
+	return nil
+}
+
+// comparison collects the differences between two topologies that would give wrong results, each with its remedy.
+type comparison struct {
+	a              *App
+	cl             *kgo.Client
+	stored, wanted map[string]storedTopic
+	differences    []string
+}
+
+func (c *comparison) differ(format string, args ...any) {
+	c.differences = append(c.differences, fmt.Sprintf(format, args...))
+}
+
+// compareExisting checks the stored topics that still exist.
+func (c *comparison) compareExisting(ctx context.Context) error {
+	names := slices.Sorted(maps.Keys(c.stored))
+	details, err := kadm.NewClient(c.cl).ListTopics(ctx, names...)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		d, was := details[name], c.stored[name]
+		now, used := c.wanted[name]
+		switch {
+		case errors.Is(d.Err, kerr.UnknownTopicOrPartition), d.Err == nil && !bytes.Equal(d.ID[:], was.ID):
+			if !used {
+				delete(c.stored, name)
+			}
+		case d.Err != nil:
+			return fmt.Errorf("topic %s: %w", name, d.Err)
+		case was.Store != "":
+			c.compareStore(name, was)
+		case !used || now.Layout != was.Layout:
+			unread, err := c.unread(ctx, name)
+			if err != nil {
+				return err
+			}
+			if unread {
+				c.differ("the topic %s has unprocessed records of the format %q, which this version does not read "+
+					"(run the previous version until it has no lag)", name, was.Layout)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *comparison) compareStore(topic string, was storedTopic) {
+	now, used := c.wanted[topic]
+	switch {
+	case !used && was.Waiting && !was.Abandoned && c.a.built.IdleMs == 0:
+		c.differ("the store %s can have records that wait for a watermark, but this version has no watermarks "+
+			"(keep the watermarks, or delete the topic %s with those records)", was.Store, topic)
+	case !used:
+	case now.Layout != was.Layout:
+		c.differ("the store %s holds %q, but this version needs %q "+
+			"(undo that change, or give the operator a new name and list it in Config.NewStores)",
+			was.Store, was.Layout, now.Layout)
+	case was.Abandoned:
+		c.differ("the store %s has missed records while a version without it was running "+
+			"(delete the topic %s to start with an empty store)", was.Store, topic)
+	}
+}
+
+// compareNew checks the stores that the stored topology does not have.
+func (c *comparison) compareNew(ctx context.Context) error {
+	var committed kadm.OffsetResponses
+	for _, sub := range c.a.built.Subs {
+		for _, spec := range sub.Stores {
+			_, known := c.stored[spec.Topic]
+			if known || spec.Waiting || c.a.mayStartEmpty(spec) {
+				continue
+			}
+			if committed == nil {
+				var err error
+				committed, err = c.committed(ctx)
+				if err != nil {
+					return err
+				}
+			}
+			for topic := range sortedKeys(committed) {
+				if spec.Reads(topic) && hasProgress(committed[topic]) {
+					c.differ("the store %s is new, and would miss the processed records of %s "+
+						"(list %q in Config.NewStores to accept that)", spec.Name, topic, spec.Operator)
+					break
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (a *App) mayStartEmpty(spec *engine.StoreSpec) bool {
+	return slices.Contains(a.cfg.NewStores, spec.Name) || slices.Contains(a.cfg.NewStores, spec.Operator)
+}
+
+func hasProgress(partitions map[int32]kadm.OffsetResponse) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(partitions)), func(o kadm.OffsetResponse) bool {
+		return o.At > 0
+	})
+}
+
+func (c *comparison) committed(ctx context.Context) (kadm.OffsetResponses, error) {
+	committed, err := kadm.NewClient(c.cl).FetchOffsets(ctx, c.a.built.App)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return kadm.OffsetResponses{}, nil
+	}
+	return committed, cmp.Or(err, committed.Error())
+}
+
+// unread reports whether a repartition topic has records after the committed offsets.
+func (c *comparison) unread(ctx context.Context, topic string) (bool, error) {
+	adm := kadm.NewClient(c.cl)
+	committed, err := c.committed(ctx)
+	starts, startsErr := adm.ListStartOffsets(ctx, topic)
+	ends, endsErr := adm.ListEndOffsets(ctx, topic)
+	err = cmp.Or(err, startsErr, endsErr, starts.Error(), ends.Error())
+	if err != nil {
+		return false, err
+	}
+	for p := range sortedKeys(ends[topic]) {
+		from, end := max(committed[topic][p].At, starts[topic][p].Offset), ends[topic][p].Offset
+		if from >= end {
+			continue
+		}
+		found, err := c.hasRecord(ctx, topic, p, from, end)
+		if found || err != nil {
+			return found, err
+		}
+	}
+	return false, nil
+}
+
+// hasRecord reports whether a range of offsets has more than transaction markers and aborted records.
+func (c *comparison) hasRecord(ctx context.Context, topic string, partition int32, from, end int64) (bool, error) {
+	start := map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().At(from)}}
+	cl, err := c.a.newClient(
+		kgo.ConsumePartitions(start), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
+	if err != nil {
+		return false, err
+	}
+	defer cl.Close()
+	for from < end {
+		fetches := cl.PollFetches(ctx)
+		if fetches.Err() != nil {
+			return false, fetches.Err()
+		}
+		for _, r := range fetches.Records() {
+			if !r.Attrs.IsControl() {
+				return true, nil
+			}
+			from = r.Offset + 1
+		}
+	}
+	return false, nil
+}
