@@ -254,6 +254,9 @@ func (a *App) explainFatal(err error) error {
 	switch {
 	case errors.Is(err, kerr.InconsistentGroupProtocol):
 		return fmt.Errorf("the consumer group %q has members that are not instances of this application: stop them, or use a different application id: %w", id, err)
+	case errors.Is(err, kerr.OffsetMetadataTooLarge):
+		return fmt.Errorf("the clocks of a task do not fit the metadata of its offsets: "+
+			"raise offset.metadata.max.bytes on the brokers, or use fewer joins and windows: %w", err)
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		return fmt.Errorf("the application is not authorized to use its consumer group %q: grant its user Read on that group: %w", id, err)
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):

@@ -34,6 +34,7 @@ type Builder struct {
 	frozen          bool            // Watermarks.Frozen
 	inexactJoins    bool            // Watermarks.InexactJoins
 	segmented       bool            // Watermarks.Segmented
+	joinGraceMs     int64           // Watermarks.JoinGrace
 	origins         bool            // see KeepOrigins
 	current         **engine.Task   // see Current
 }

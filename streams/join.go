@@ -75,6 +75,9 @@ func JoinTable[K, L, R, O any](s Stream[K, L], name string, t Table[K, R], j Joi
 	for _, from := range sourcesOf(n) {
 		from.source.Joined = s.b.idleMs > 0 && !s.b.frozen // see siblings.go
 	}
+	if s.b.joinGraceMs > 0 && !s.b.frozen {
+		return joinInOrder(s, n, t, j)
+	}
 	return lookup(s, n, j, func(task *engine.Task) func(rec[K, L]) (R, bool) {
 		get := t.get(task)
 		return func(r rec[K, L]) (v R, ok bool) {

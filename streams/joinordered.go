@@ -15,6 +15,9 @@ import (
 //
 // An upstream operator that holds back records, such as an outer join, releases them by the firm
 // watermark. The join then waits only for the table, and keeps the replaced rows until that watermark.
+//
+// With Watermarks.JoinGrace, the join keeps them for that much longer. A join whose sides are already in order then
+// also keeps them, but holds back no records.
 
 // needsOrder reports whether a stream-table join must order its sides itself.
 func (b *Builder) needsOrder(n *node) bool {
@@ -101,12 +104,16 @@ const unread = latest
 func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joiner[L, R, O]) Stream[K, O] {
 	b, waiting, replaced := s.b, n.name+"-waiting", n.name+"-replaced"
 	b.checkFunc(n, !j.given)
-	n.timed, n.ordered, n.stores = true, true, slices.Clone(n.stores)
-	b.store(n, waiting, engine.Window, 0)
+	n.timed, n.ordered, n.stores = true, b.needsOrder(n), slices.Clone(n.stores)
+	if n.ordered {
+		b.store(n, waiting, engine.Window, 0)
+	}
 	b.store(n, replaced, engine.Window, 0)
 	key, left, right := requireCodec(b, n, "keys", s.key), requireCodec(b, n, "values", s.value), requireCodec(b, n, "table values", t.value)
-	b.addLayout(waiting, formats(key, left))
-	if b.segmented {
+	if n.ordered {
+		b.addLayout(waiting, formats(key, left))
+	}
+	if n.ordered && b.segmented {
 		b.addLayout(waiting, "segments")
 	}
 	b.addLayout(replaced, formats(key, right))
@@ -120,13 +127,6 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 			return x.(side)
 		}
 		x, get := &orderedLookup{task: task, sequence: task.Clock(waiting + "-sequence"), replaced: task.Store(replaced), changedUntil: unread}, t.get(task)
-		x.waiting = &waitingEntries{task.Store(waiting), x.keyOf}
-		if b.segmented {
-			sequence := task.Clock(waiting + "-segment")
-			segmented := &waitingSegments{segments: newSegments(task, task.Store(waiting), waitingSpanMs, sequence)}
-			task.AddCache(segmented)
-			x.waiting = segmented
-		}
 		lookUp := func(r rec[K, L], encoded []byte) {
 			var row R
 			var found bool
@@ -142,6 +142,11 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 				if changed && !known && old.Value != nil {
 					row, found = decode(task, right, detachRight(old.Value)), true
 				}
+				unchanged := (!changed || t.versioned) && found && version <= r.time
+				if b.joinGraceMs > 0 && r.time < *x.forgotten && !unchanged {
+					task.Late()
+					found = false
+				}
 			}
 			if o, ok := j.of(r.value, true, row, found); ok {
 				out(rec[K, O]{key: r.key, value: o, time: r.time, nokey: r.nokey, null: null(o)})
@@ -154,12 +159,12 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 			}
 			lookUp(r, held.Key)
 		}
-		x.releasing = task.NewJob(n.id, waiting, x.release)
+		if n.ordered {
+			x.holdRecords(b, n, waiting)
+		}
 		x.forgetting = task.NewJob(n.id, replaced, x.deleteReplaced)
-		x.clock = b.clock(task, n, waiting, func(before int64) { x.releasing.Start(before, *x.clock) }).now
 		x.forgotten = task.Clock(replaced)
-		task.OnWatermark(n.id, n.keeps, x.forget)
-		task.AtEnd(n.id, func() { x.release(*x.clock, latest-1) })
+		task.OnWatermark(n.id, n.keeps, func(now int64) { x.forget(now - b.joinGraceMs) })
 		task.Opened[n] = side{x, lookUp}
 		return side{x, lookUp}
 	}
@@ -174,7 +179,7 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 			if !r.nokey {
 				encoded = encode(task, key, r.key)
 			}
-			if r.time <= *x.clock {
+			if !n.ordered || r.time <= *x.clock {
 				x.lookUp(r, encoded)
 				return
 			}
@@ -195,6 +200,21 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 		}
 	})
 	return Stream[K, O]{b: b, p: p, key: s.key, rekeyed: s.rekeyed}
+}
+
+// holdRecords opens the store of the waiting records, and releases them by the watermark.
+func (x *orderedLookup) holdRecords(b *Builder, n *node, waiting string) {
+	task := x.task
+	x.waiting = &waitingEntries{task.Store(waiting), x.keyOf}
+	if b.segmented {
+		sequence := task.Clock(waiting + "-segment")
+		segmented := &waitingSegments{segments: newSegments(task, task.Store(waiting), waitingSpanMs, sequence)}
+		task.AddCache(segmented)
+		x.waiting = segmented
+	}
+	x.releasing = task.NewJob(n.id, waiting, x.release)
+	x.clock = b.clock(task, n, waiting, func(before int64) { x.releasing.Start(before, *x.clock) }).now
+	task.AtEnd(n.id, func() { x.release(*x.clock, latest-1) })
 }
 
 func (x *orderedLookup) keyOf(prefix []byte, at int64) []byte {

@@ -26,6 +26,10 @@ type Watermarks struct {
 	// Segmented makes a stream-table join store many of the records that wait for the watermark in one entry. The
 	// store then has another format, so an application cannot change the option while it has state.
 	Segmented bool
+	// JoinGrace is how far the stream of a stream-table join may be out of order. The join keeps the replaced rows
+	// of its table for that long, and counts an older record as late if it may miss its row. With 0, such a record
+	// can join a later row. Any other value adds a store, so an application cannot switch while it has state.
+	JoinGrace time.Duration
 }
 
 // UseWatermarks sets the options of the watermarks, which make results independent of backlogs, restarts and the
@@ -40,6 +44,7 @@ func (b *Builder) UseWatermarks(w Watermarks) *Builder {
 	}
 	b.idleMs, b.frozen = cmp.Or(idleMs(w.Idle), defaultIdle.Milliseconds()), w.Frozen
 	b.inexactJoins, b.segmented = w.InexactJoins, w.Segmented
+	b.joinGraceMs = w.JoinGrace.Milliseconds()
 	b.implicit = false
 	return b
 }
@@ -141,6 +146,8 @@ func (b *Builder) planWatermarks() {
 		n.keeps = n.follows
 		if n.delayed {
 			n.keeps = flow.output(n)
+		} else if n.lookup && !n.ordered { // the replaced rows must also expire while the stream is idle
+			n.keeps = strictest(slices.Concat(n.follows, flow.output(n.parents[1])))
 		}
 		// With one input partition, a task needs the others only to release results when it is idle.
 		if only := b.nodes[n.follows[0].Source].source; len(n.keeps) > 1 || only.Internal || only.Match != nil || n.lagMs > 0 || n.sequences {

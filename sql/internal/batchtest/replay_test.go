@@ -147,7 +147,12 @@ func compareReplays(t *testing.T, first, last uint64) {
 	first, last = seeds(t, first, last)
 	pg, filled := newOracle(t), 0
 	for seed := first; seed <= last; seed++ {
-		differences, rows := replay(t, pg, seed, exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true, Batches: revisionOf(seed) == plan.Newest})
+		rules := exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true}
+		if revisionOf(seed) == plan.Newest {
+			rules.Batches = true
+			rules.JoinGraceMs = 1 // it must make no ordered row late
+		}
+		differences, rows := replay(t, pg, seed, rules)
 		if len(differences) > 0 {
 			t.Error(differences[0])
 		}

@@ -71,7 +71,8 @@ const (
 	Rules04 = 2
 	// Rules05 adds plan.Revision05 and exec.Rules.Batches.
 	Rules05 = 3
-	// Rules06 adds plan.Revision06. It also marks a command that gives a running query a dead letter topic.
+	// Rules06 adds plan.Revision06 and exec.Rules.JoinGraceMs. It also marks a command that gives a running query a
+	// dead letter topic.
 	Rules06 = 4
 	// NewestRules is the value for new queries, once the cluster's level allows it.
 	NewestRules = Rules06

@@ -77,7 +77,8 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	}
 	e := s.e
 	q := &Query{e: e, text: stmt.Text, settings: s.settings(), overrides: setting.Values{}.With(s.overrides)}
-	delete(q.overrides, setting.BadRecords) // no lookup depends on these two, which version 0.5.0 would reject
+	delete(q.overrides, setting.BadRecords) // no lookup depends on these three, which version 0.5.0 would reject
+	delete(q.overrides, setting.JoinGrace)
 	delete(q.overrides, setting.StreamStart)
 	delete(q.overrides, setting.Rules)
 	if q.settings.Standard() { // see ServePull

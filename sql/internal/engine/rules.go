@@ -26,10 +26,14 @@ func rulesOf(version int, settings setting.Values) exec.Rules {
 		return exec.Rules{}
 	}
 	watermarks := settings.Bool(setting.Watermarks) && !settings.Bool(setting.Strict)
-	return exec.Rules{
+	rules := exec.Rules{
 		Watermarks: watermarks, Ordered: watermarks, IdleMs: max(1, settings.Number(setting.PartitionIdle)),
 		Multisets: true, Origins: true, Tombstones: true, Batches: watermarks && version >= command.Rules05,
 	}
+	if watermarks && version >= command.Rules06 {
+		rules.JoinGraceMs = max(1, settings.Number(setting.JoinGrace))
+	}
+	return rules
 }
 
 // revisionOf returns the revision of the planner for a value of command.Command.Rules.

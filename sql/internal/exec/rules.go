@@ -23,6 +23,8 @@ type Rules struct {
 	// Batches selects the formats that make the commit the unit of work: packs in repartition topics, partial
 	// states, slices of hopping windows, and segments in joins. It needs Ordered. See batch.go.
 	Batches bool
+	// JoinGraceMs is the minimum of streams.Watermarks.JoinGrace. With 0, a join has no grace period.
+	JoinGraceMs int64
 }
 
 func (b *builder) applyRules() {
@@ -39,8 +41,29 @@ func (b *builder) applyRules() {
 			Idle: millis(b.env.Rules.IdleMs), Frozen: b.q.Mode == plan.PullStream && mayWithhold(b.q.Root),
 			InexactJoins: true, // WithoutHistory checks new queries, and the stored ones must keep running
 			Segmented:    b.env.Rules.Batches,
+			JoinGrace:    millis(b.joinGraceMs()),
 		})
 	}
+}
+
+// joinGraceMs returns the grace period of the stream-table joins. A row that a window or a join of streams still
+// accepts must have joined the right row.
+func (b *builder) joinGraceMs() int64 {
+	longest := b.env.Rules.JoinGraceMs
+	if longest == 0 || b.q.Mode == plan.PullStream { // a query that ends joins the final rows
+		return 0
+	}
+	plan.Walk(b.q.Root, func(n plan.Node) {
+		switch n := n.(type) {
+		case *plan.Aggregate:
+			if n.Windows != nil {
+				longest = max(longest, n.Windows.SizeMs+n.Windows.GraceMs)
+			}
+		case *plan.Join:
+			longest = max(longest, n.Within.GraceMs)
+		}
+	})
+	return longest
 }
 
 // mayWithhold reports whether a query that ends may hold back rows until the end of its input. They

@@ -85,6 +85,11 @@ func TestTemplates(t *testing.T) {
 		text, template, _ := strings.Cut(c, "=")
 		p.agree(true, "to_timestamp('%s', '%s'), to_date('%[1]s', '%[2]s')", text, template)
 	}
+	for _, text := range each("16-04|16 -04|16+04|16 +04|16 04|16--04|16  -04|16- 04") {
+		for _, template := range each("HH24 TZH|HH24-TZH|HH24  TZH") {
+			p.agree(true, "to_timestamp('2024-01-05 %s', 'YYYY-MM-DD %s')", text, template)
+		}
+	}
 	for _, c := range each("2024-01-05=YY-MM-DD|10:30=HH24:MI|20241-01-05=YYYY-MM-DD|2024--01=YYYY-MM|202415=YYYYMMDD|2024-01-05 x=YYYY-MM-DD|2024-00-00=YYYY-MM-DD|2024 5=YYYY TZH|" +
 		"20241=YYYYMMDD|20240105 125=YYYYMMDD HH24MISS|2024 -+05=YYYY TZH") {
 		text, template, _ := strings.Cut(c, "=")

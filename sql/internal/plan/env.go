@@ -154,6 +154,7 @@ type planner struct {
 	standard   bool // PostgreSQL's rules apply
 	keepsView  bool // see Query
 
+	clockFilter *sqlerr.Error            // see checkClock
 	differences map[expr.Difference]bool // see Query
 }
 

@@ -14,6 +14,24 @@ import (
 // again, so the limit also bounds the size of the plan.
 const relationsMax = 200
 
+// joinsMax is the maximum number of joins in a persistent query. A task commits the clocks of its joins in the metadata
+// of its offsets, which has 4,096 bytes by default.
+const joinsMax = 40
+
+// checkJoins rejects a new persistent query that might never commit.
+func (p *planner) checkJoins(at ast.Node, q *Query) {
+	joins := 0
+	Walk(q.Root, func(n Node) {
+		if _, ok := n.(*Join); ok {
+			joins++
+		}
+	})
+	if q.Mode == Persistent && p.Revision >= Revision06 && joins > joinsMax {
+		reject(sqlerr.New(sqlerr.TooLarge, at, "a persistent query can have at most %d joins", joinsMax).
+			Suggest("divide them among several queries"))
+	}
+}
+
 // from plans one FROM item of the block b. path holds the joins above the item.
 func (p *planner) from(b *block, from ast.Relation, path []joinSide) *relation {
 	if p.relations++; p.relations > relationsMax {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -150,6 +151,8 @@ func (p *planner) finish(at ast.Node, q *Query) {
 	}
 	pruneAll(q.Root)
 	p.checkVarying(at, q)
+	q.Hazard = cmp.Or(p.clockFilter, q.Hazard)
+	p.checkJoins(at, q)
 	q.Differences = slices.Sorted(maps.Keys(p.differences))
 }
 

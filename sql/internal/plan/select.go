@@ -122,6 +122,7 @@ func (p *planner) checkUngrouped(b *block, res *result) {
 
 func (p *planner) filter(r *relation, clause string, e ast.Expr) {
 	cond := p.condition(r, clause, e)
+	p.checkClock(r, e)
 	if p.mode != PullTable {
 		p.materialize(r)
 	}

@@ -16,6 +16,7 @@ const (
 	BadRecords     = "moldau.sql.bad.records"
 	Watermarks     = "moldau.sql.watermarks"
 	PartitionIdle  = "moldau.sql.partition.idle.ms"
+	JoinGrace      = "moldau.sql.join.grace.ms"
 	Repartition    = "moldau.sql.repartition.sources"
 	InlineWarnings = "moldau.sql.warnings.inline"
 	Threads        = "ksql.streams.num.stream.threads"
@@ -129,6 +130,9 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 				"or that has a dead letter topic."},
 		on(Watermarks, "Whether windows and joins wait for all partitions, so that a backlog makes no record late. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
 		{Name: PartitionIdle, Kind: service.Millis, Default: "30000", Doc: "How long a partition that was read to its end must stay silent before watermarks stop waiting for it. Its later records may be late."},
+		{Name: JoinGrace, Kind: service.Millis, Default: "3600000",
+			Doc: "How far the stream of a stream-table join may be out of order, unless a window of the query " +
+				"allows more. The join keeps the replaced rows of its table for that long."},
 		{Name: Repartition, OneOf: []string{"", "true", "false"},
 			Doc: "Whether a query repartitions its sources before it joins, groups or stores their rows. " +
 				"By default, it repartitions the sources that no query writes. With false, it expects keys where " +

@@ -3,6 +3,8 @@ package engine
 import (
 	"fmt"
 	"testing"
+
+	"github.com/moldau/moldau/internal/protocol/streamsinfo"
 )
 
 // TestMetadataFits checks that notes are committed as long as the metadata fits the broker's limit,
@@ -23,5 +25,22 @@ func TestMetadataFits(t *testing.T) {
 	}
 	if kept < 70 {
 		t.Errorf("the end offsets of %d stores fit, want about 70 as documented", kept)
+	}
+}
+
+func TestManyClocksFit(t *testing.T) {
+	clocks := map[string]*int64{}
+	for i := range int64(320) {
+		clocks[fmt.Sprintf("join-%d-waiting", i)] = new(1_800_000_000_000 + i*i*997)
+	}
+	text := metadata(5, clocks, nil)
+	at, numbers := decodeMeta(text)
+	if len(text) > metadataLenMax || at != 5 || !streamsinfo.IsPermanent(text) {
+		t.Fatalf("%d bytes with the time %d", len(text), at)
+	}
+	for name, clock := range clocks {
+		if numbers[name] != *clock {
+			t.Errorf("%s is %d instead of %d", name, numbers[name], *clock)
+		}
 	}
 }

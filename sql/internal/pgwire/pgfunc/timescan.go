@@ -21,17 +21,31 @@ func isSeparator(r rune) bool {
 // PostgreSQL, it skips no letters or digits that the template does not have.
 func scanTime(text, template string) scanned {
 	fields, rest, valid := scanned{}, text, true
+	surplus := 0 // the skipped spaces and separators that the template does not account for
+	skipSpaces := func() {
+		trimmed := strings.TrimLeft(rest, " ")
+		surplus += len(rest) - len(trimmed)
+		rest = trimmed
+	}
+	skipSpaces()
 	for template != "" && valid && rest != "" {
 		var f field
 		f, template = cutField(template)
-		rest = strings.TrimLeft(rest, " ")
 		switch {
 		case f.name != "":
+			skipSpaces()
+			if f.name == "TZH" && surplus > 0 && strings.HasSuffix(text[:len(text)-len(rest)], "-") {
+				rest = text[len(text)-len(rest)-1:] // as in PostgreSQL, only a surplus hyphen is the sign
+			}
 			rest, valid = fields.read(f, rest, template)
+			surplus = 0
+			skipSpaces()
 		case strings.TrimFunc(f.written, isSeparator) != "":
-			rest, valid = strings.CutPrefix(rest, strings.TrimLeft(f.written, " "))
-		case rest != "" && isSeparator(rune(rest[0])) && !(strings.HasPrefix(strings.ToUpper(strings.TrimLeft(template, " ")), "TZH") && strings.ContainsAny(rest[:1], "+-")):
+			rest, valid = strings.CutPrefix(strings.TrimLeft(rest, " "), strings.TrimLeft(f.written, " "))
+		case isSeparator(rune(rest[0])):
 			rest = rest[1:]
+		default:
+			surplus--
 		}
 	}
 	if !valid || strings.TrimSpace(rest) != "" {
