@@ -24,7 +24,10 @@ func single() []Plant {
 		{
 			Name: "ack-before-write", Scenario: "recovery", By: []string{"log-order"},
 			About: "a Produce request is acknowledged as soon as its offsets are assigned",
-			Edits: []Edit{{"broker/partition/replica/wait.go", "Replica.reached", "if queue == allQueue {\nreturn r.hw\n}\nreturn r.committable()", "return r.log.Next()"}},
+			Edits: []Edit{{
+				"broker/partition/replica/wait.go", "Replica.reached",
+				"if queue == allQueue {\nreturn r.hw\n}", "if queue >= 0 {\nreturn r.log.Next()\n}",
+			}},
 		},
 		{
 			Name: "ack-before-sync", Scenario: "recovery", By: []string{"log-order"},

@@ -186,7 +186,8 @@ func (l *loop) handle(r request) {
 	pending := controller.PendingElectionsOf(l.machine.Image(), d.Reply)
 	switch {
 	case len(pending) > 0:
-		l.leadership.elections = append(l.leadership.elections, awaitedElections{w, pending, t.Mono.Add(electionWaitMax)})
+		awaited := awaitedElections{w, pending, t.Mono.Add(electionWaitMax)}
+		l.leadership.elections = append(l.leadership.elections, awaited)
 	case d.After >= l.feed.next:
 		l.leadership.waiting = append(l.leadership.waiting, w)
 	case waitsForBrokers(r.req): // it may repeat a change that has not reached all brokers

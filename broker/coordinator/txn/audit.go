@@ -125,8 +125,8 @@ func (m *Machine) auditTransition(was, is *transaction) {
 			producer = coord.Producer{ID: is.producerID}
 		}
 		ok = ok && follows && (was.state == PrepareCommit) == (is.state == CompleteCommit)
-		ok = ok && len(is.partitions) == 0 &&
-			producer == coord.Producer{ID: is.producerID, Epoch: is.epoch} && is.previousID == was.producerID && is.nextID == none
+		ok = ok && len(is.partitions) == 0 && producer == coord.Producer{ID: is.producerID, Epoch: is.epoch}
+		ok = ok && is.previousID == was.producerID && is.nextID == none
 	}
 	if !ok {
 		invariant.Unreachable("transactions: %+v is followed by %+v", *was, *is)

@@ -122,7 +122,8 @@ func (r *Replica) auditQueues() {
 	}
 	stored := min(r.storedStart(), r.recordedStart())
 	for i := range r.deletes.Len() {
-		invariant.Expect(r.tiered() || len(r.role.ISR) < r.role.MinISR || r.deletes.At(i).offset > stored, "replica: a complete deletion is waiting")
+		incomplete := r.tiered() || len(r.role.ISR) < r.role.MinISR || r.deletes.At(i).offset > stored
+		invariant.Expect(incomplete, "replica: a complete deletion is waiting")
 	}
 	for i := range r.flushes.points.Len() {
 		f := r.flushes.points.At(i)

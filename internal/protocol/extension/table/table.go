@@ -676,14 +676,14 @@ func Rows() []Row {
 		{
 			Name: "TagDeletedBelow", Kind: RecordTag, Number: 10002, Since: "0.6.0",
 			Messages:   []string{"PartitionRecord", "PartitionChangeRecord"},
-			Purpose:    "is the offset of the last DeleteRecords request that a replica outside the ISR may have missed.",
+			Purpose:    "is the offset of the last deletion that a replica outside the ISR may have missed.",
 			Encoding:   "int64.",
 			Permission: metadataLog,
 		},
 		{
 			Name: "TagDeletedEpoch", Kind: RecordTag, Number: 10003, Since: "0.6.0",
 			Messages:   []string{"PartitionRecord", "PartitionChangeRecord"},
-			Purpose:    "is the leader epoch of that request. Records with later epochs are not deleted.",
+			Purpose:    "is the leader epoch of that deletion. Records with later epochs are not deleted.",
 			Encoding:   "int32.",
 			Permission: metadataLog,
 		},
