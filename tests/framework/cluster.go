@@ -23,6 +23,10 @@ type Cluster interface {
 	AddBrokers(count int)
 	// Stop shuts a node down gracefully, and waits until it has exited.
 	Stop(id int)
+	// Kill kills a node with SIGKILL, unless it has exited.
+	Kill(id int)
+	// Restart starts a stopped or killed node, and waits until it responds.
+	Restart(id int)
 }
 
 // A Starter is StartMoldau or StartKafka.
@@ -36,6 +40,8 @@ type Config struct {
 	Listeners map[string]string
 	// LogDirs is the number of log directories. The default is 1.
 	LogDirs int
+	// Disk returns the directory in which a node's log directory is created. The default is a temporary one.
+	Disk func(id int) string
 	// Properties have the form name=value. By default, the internal topics have one partition, and
 	// a new group has no rebalance delay.
 	Properties []string
@@ -53,6 +59,7 @@ type Node struct {
 type process interface {
 	awaitReady() error
 	Stop() error
+	Kill()
 }
 
 // cluster implements Cluster. The two systems differ only in launch.
@@ -67,6 +74,9 @@ type cluster struct {
 
 func start(t testing.TB, config Config, launch func(*cluster, Node) process) Cluster {
 	t.Helper()
+	if config.Disk == nil {
+		config.Disk = func(int) string { return t.TempDir() }
+	}
 	c := &cluster{t: t, config: config, controller: ports.Address(t), launch: launch}
 	c.AddBrokers(1)
 	return c
@@ -84,7 +94,7 @@ func (c *cluster) AddBrokers(count int) {
 			n.Listeners[name] = ports.Address(c.t)
 		}
 		for range max(1, c.config.LogDirs) {
-			n.LogDirs = append(n.LogDirs, filepath.Join(c.t.TempDir(), "data"))
+			n.LogDirs = append(n.LogDirs, filepath.Join(c.config.Disk(n.ID), "data"))
 		}
 		c.nodes = append(c.nodes, n)
 		c.processes = append(c.processes, c.launch(c, n))
@@ -100,6 +110,17 @@ func (c *cluster) Stop(id int) {
 	c.t.Helper()
 	if err := c.processes[id-1].Stop(); err != nil {
 		c.t.Fatalf("stop node %d: %v", id, err)
+	}
+}
+
+func (c *cluster) Kill(id int) { c.processes[id-1].Kill() }
+
+func (c *cluster) Restart(id int) {
+	c.t.Helper()
+	c.processes[id-1] = c.launch(c, c.Node(id))
+	err := c.processes[id-1].awaitReady()
+	if err != nil {
+		c.t.Fatalf("restart node %d: %v", id, err)
 	}
 }
 

@@ -62,8 +62,7 @@ func launchKafka(c *cluster, n Node) process {
 		close(p.exited)
 	}()
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have exited
-		<-p.exited
+		p.Kill()
 		if t.Failed() {
 			t.Logf("end of the log of Kafka's node %d:\n%s", n.ID, log.Bytes()[max(0, log.Len()-kafkaLogBytesMax):])
 		}
@@ -100,6 +99,11 @@ func requestVersions(address string) error {
 	}
 	_, err = conn.Read(make([]byte, 4096))
 	return err
+}
+
+func (p *kafkaProcess) Kill() {
+	_ = p.cmd.Process.Kill() // it may have exited
+	<-p.exited
 }
 
 func (p *kafkaProcess) Stop() error {

@@ -20,13 +20,22 @@ type client struct {
 	install func(*testing.T) func() *exec.Cmd
 	// ignoresTransactions is set if the consumer delivers aborted records and markers, as it does with any broker.
 	ignoresTransactions bool
+	// plainProducer is set if the producer is neither idempotent nor transactional, so that it may repeat records.
+	plainProducer bool
+	// unorderedSends is set if the records of concurrent sends may be stored in any order.
+	unorderedSends bool
+	// reusesSequences is set if the producer can lose records on any broker after a Produce request has failed.
+	reusesSequences bool
 }
 
 func goClients() []client {
 	return []client{
 		{name: "franz-go", install: goDriver("franz-go")},
 		{name: "Sarama", install: goDriver("Sarama")},
-		{name: "kafka-go", install: goDriver("kafka-go"), ignoresTransactions: true},
+		{
+			name: "kafka-go", install: goDriver("kafka-go"),
+			ignoresTransactions: true, plainProducer: true, unorderedSends: true,
+		},
 	}
 }
 
@@ -34,7 +43,7 @@ func allClients() []client {
 	return append(goClients(), []client{
 		{name: "Java", install: javaDriver},
 		{name: "librdkafka", install: pythonDriver(confluent.Python, "librdkafka_driver.py")},
-		{name: "KafkaJS", install: kafkaJSDriver},
+		{name: "KafkaJS", install: kafkaJSDriver, unorderedSends: true, reusesSequences: true},
 		{name: "kafka-python", install: pythonDriver(purePython, "kafka_python_driver.py")},
 		{name: "aiokafka", install: pythonDriver(purePython, "aiokafka_driver.py")},
 	}...)

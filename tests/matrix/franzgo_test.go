@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -78,3 +79,31 @@ func (f *franzGo) produce(c command) (err error) {
 	r := &kgo.Record{Topic: c.topic, Partition: c.partition, Key: c.key, Value: c.key}
 	return f.producer.ProduceSync(context.Background(), r).FirstErr()
 }
+
+type franzGoProducer struct{ *kgo.Client }
+
+func (f *franzGo) open(c openCommand) (goProducer, error) {
+	options := []kgo.Opt{
+		kgo.ClientID(c.name),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerLinger(0),
+		kgo.RetryBackoffFn(func(int) time.Duration { return retryBackoff }),
+	}
+	if c.transactionalID != "" {
+		options = append(options, kgo.TransactionalID(c.transactionalID))
+	}
+	client, err := kgo.NewClient(f.options(command{brokers: c.brokers}, options...)...)
+	return franzGoProducer{client}, err
+}
+
+func (p franzGoProducer) send(records []outgoing, done func(key string, err error)) {
+	for _, r := range records {
+		record := &kgo.Record{Topic: r.topic, Partition: r.partition, Key: []byte(r.key), Value: []byte(r.key)}
+		p.Produce(context.Background(), record, func(_ *kgo.Record, err error) { done(r.key, err) })
+	}
+}
+
+func (p franzGoProducer) begin() error  { return p.BeginTransaction() }
+func (p franzGoProducer) commit() error { return p.EndTransaction(context.Background(), kgo.TryCommit) }
+func (p franzGoProducer) abort() error  { return p.EndTransaction(context.Background(), kgo.TryAbort) }
+func (p franzGoProducer) close()        { p.Close() }

@@ -22,6 +22,8 @@ const (
 	commitInterval    = 200 * time.Millisecond
 	heartbeatInterval = 500 * time.Millisecond
 	sessionTimeout    = 6 * time.Second
+	// producerRetries lets a producer outlast the restart of a broker, if its default does not.
+	producerRetries = 400
 )
 
 func TestMain(m *testing.M) {
@@ -42,6 +44,7 @@ type library interface {
 	read(ctx context.Context, c command) error
 	join(ctx context.Context, c command) error
 	produce(c command) error
+	open(c openCommand) (goProducer, error)
 }
 
 // command holds the arguments of any command.
@@ -83,6 +86,7 @@ func serve(l library) error {
 			}
 		})
 	}
+	named := namedProducers{}
 	fmt.Println("ready")
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -91,6 +95,8 @@ func serve(l library) error {
 			return err
 		}
 		switch verb {
+		case "producer":
+			named.dispatch(l, strings.Fields(lines.Text())[1:])
 		case "read":
 			start(l.read, c)
 		case "join":

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
-var seeds = flag.String("seeds", "", "the seeds of TestHistories, such as 3,10-20")
+var seeds = flag.String("seeds", "", "the seeds of TestHistories and TestProducers, such as 3,10-20")
 
 // These are the default seeds. Only heavy tests can repeat a read on Kafka, so the shorter lists avoid the
 // histories that a client cannot read from Kafka either. Each list has every ending, and encryption.
@@ -45,7 +45,10 @@ func TestHistories(t *testing.T) {
 	} else if peer.HeavyEnabled() {
 		defaultSeeds = heavySeeds
 	}
-	histories := generateAll(t, cmp.Or(*seeds, defaultSeeds))
+	var histories []*history
+	for _, seed := range parseSeeds(t, cmp.Or(*seeds, defaultSeeds)) {
+		histories = append(histories, generate(seed))
+	}
 	systems := map[bool]*system{}
 	for _, h := range histories {
 		if systems[h.encrypted] == nil {
@@ -81,8 +84,8 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-// generateAll returns the histories of a list of seeds and ranges.
-func generateAll(t *testing.T, list string) []*history {
+// parseSeeds returns the distinct seeds of a list of seeds and ranges.
+func parseSeeds(t *testing.T, list string) []uint64 {
 	t.Helper()
 	var chosen []uint64
 	for item := range strings.SplitSeq(list, ",") {
@@ -97,11 +100,7 @@ func generateAll(t *testing.T, list string) []*history {
 		}
 	}
 	slices.Sort(chosen)
-	var histories []*history
-	for _, seed := range slices.Compact(chosen) {
-		histories = append(histories, generate(seed))
-	}
-	return histories
+	return slices.Compact(chosen)
 }
 
 // replayOnKafka writes the histories of the failures to Apache Kafka, and repeats the failed reads there.

@@ -98,6 +98,52 @@ func (k *kafkaGo) produce(c command) error {
 	return k.producer.WriteMessages(context.Background(), kafka.Message{Topic: c.topic, Partition: int(c.partition), Key: c.key, Value: c.key})
 }
 
+type kafkaGoProducer struct {
+	writer    *kafka.Writer
+	transport *kafka.Transport
+}
+
+func (*kafkaGo) open(c openCommand) (goProducer, error) {
+	transport := &kafka.Transport{ClientID: c.name, MetadataTTL: time.Second, MetadataTopics: c.topics}
+	writer := &kafka.Writer{
+		Addr:            kafka.TCP(c.brokers...),
+		Transport:       transport,
+		Balancer:        kafka.BalancerFunc(func(m kafka.Message, _ ...int) int { return m.Partition }),
+		RequiredAcks:    kafka.RequireAll,
+		BatchTimeout:    time.Millisecond,
+		MaxAttempts:     producerRetries,
+		WriteBackoffMax: retryBackoff,
+	}
+	return kafkaGoProducer{writer: writer, transport: transport}, nil
+}
+
+func (p kafkaGoProducer) send(records []outgoing, done func(key string, err error)) {
+	var messages []kafka.Message
+	for _, r := range records {
+		key := []byte(r.key)
+		messages = append(messages, kafka.Message{Topic: r.topic, Partition: int(r.partition), Key: key, Value: key})
+	}
+	go func() {
+		err := p.writer.WriteMessages(context.Background(), messages...)
+		each, separate := errors.AsType[kafka.WriteErrors](err)
+		for i, r := range records {
+			if separate {
+				err = each[i]
+			}
+			done(r.key, err)
+		}
+	}()
+}
+
+func (kafkaGoProducer) begin() error  { return errors.ErrUnsupported }
+func (kafkaGoProducer) commit() error { return errors.ErrUnsupported }
+func (kafkaGoProducer) abort() error  { return errors.ErrUnsupported }
+
+func (p kafkaGoProducer) close() {
+	p.writer.Close()
+	p.transport.CloseIdleConnections()
+}
+
 // If all records before the end of a log are gone, kafka-go must not rewind to the deleted offset 1. Its Reader
 // would never leave that offset.
 func TestKafkaGoStaysInALogWithoutRecords(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -21,13 +22,19 @@ const (
 	inFlightMax = 64
 )
 
+// errResponseLost makes the proxy close a connection instead of forwarding a response.
+var errResponseLost = errors.New("the response is lost")
+
 // proxy forwards the connections of clients to the brokers, and reports each fetch to the observer of its client
-// ID. It replaces the brokers' ports in responses, so that clients connect only to the proxy.
+// ID. It passes the responses for a producer through the tap of its client ID. It replaces the brokers' ports in
+// responses, so that clients connect only to the proxy.
 type proxy struct {
 	t         testing.TB
 	bootstrap string
 	ports     map[int32]int32 // by broker ID
 	observers sync.Map        // *observer by client ID
+	taps      sync.Map        // *tap by client ID
+	outages   atomic.Bool     // set if a broker may be down
 	running   sync.WaitGroup
 }
 
@@ -45,6 +52,7 @@ type exchange struct {
 	request  kmsg.Request
 	observer *observer // nil unless the request is an observed fetch
 	response *kmsg.FetchResponse
+	tap      *tap // nil unless the request comes from a tapped producer
 }
 
 // startProxy runs a proxy until the test ends. addresses has the addresses of the brokers 1, 2 and so on.
@@ -64,7 +72,7 @@ func startProxy(t testing.TB, addresses ...string) *proxy {
 	}
 	p.bootstrap = listeners[0].Addr().String()
 	for i, listener := range listeners {
-		p.running.Go(func() { p.accept(listener, addresses[i]) })
+		p.running.Go(func() { p.accept(listener, int32(i+1), addresses[i]) })
 	}
 	return p
 }
@@ -79,7 +87,7 @@ func (p *proxy) observe(clientID string) (o *observer, stop func()) {
 	})
 }
 
-func (p *proxy) accept(listener net.Listener, address string) {
+func (p *proxy) accept(listener net.Listener, id int32, address string) {
 	for {
 		client, err := listener.Accept()
 		if err != nil {
@@ -87,7 +95,9 @@ func (p *proxy) accept(listener net.Listener, address string) {
 		}
 		broker, err := net.Dial("tcp", address)
 		if err != nil {
-			p.t.Errorf("proxy: %v", err)
+			if !p.outages.Load() {
+				p.t.Errorf("proxy: %v", err)
+			}
 			client.Close()
 			continue
 		}
@@ -99,7 +109,7 @@ func (p *proxy) accept(listener net.Listener, address string) {
 		})
 		p.running.Go(func() {
 			defer client.Close()
-			p.forwardResponses(broker, client, pending)
+			p.forwardResponses(id, broker, client, pending)
 		})
 	}
 }
@@ -121,6 +131,9 @@ func (p *proxy) forwardRequests(client, broker net.Conn, pending chan<- exchange
 			case <-next.observer.done:
 			}
 		}
+		if next.tap != nil {
+			next.tap.observeRequest(next.request)
+		}
 		pending <- next
 		err = writeFrame(broker, frame)
 		if err != nil {
@@ -129,7 +142,7 @@ func (p *proxy) forwardRequests(client, broker net.Conn, pending chan<- exchange
 	}
 }
 
-// parseRequest decodes the header of a request, and the body of an observed fetch.
+// parseRequest decodes the header of a request, and the body of an observed or tapped request.
 func (p *proxy) parseRequest(frame []byte) (exchange, error) {
 	header := kbin.Reader{Src: frame}
 	request := kmsg.RequestForKey(header.Int16())
@@ -139,26 +152,37 @@ func (p *proxy) parseRequest(frame []byte) (exchange, error) {
 	request.SetVersion(header.Int16())
 	header.Int32() // the correlation ID
 	clientID := header.NullableString()
-	if request.Key() != kmsg.Fetch.Int16() || clientID == nil {
-		return exchange{request: request}, nil
+	e := exchange{request: request}
+	if clientID == nil {
+		return e, nil
 	}
 	o, observed := p.observers.Load(*clientID)
-	if !observed {
-		return exchange{request: request}, nil
+	if observed && request.Key() == kmsg.Fetch.Int16() {
+		e.observer = o.(*observer)
+	}
+	found, tapped := p.taps.Load(*clientID)
+	if tapped && tappedKey(kmsg.Key(request.Key())) {
+		e.tap = found.(*tap)
+	}
+	if e.observer == nil && e.tap == nil {
+		return e, nil
 	}
 	if request.IsFlexible() {
 		kmsg.SkipTags(&header)
 	}
-	return exchange{request: request, observer: o.(*observer)}, request.ReadFrom(header.Src)
+	return e, request.ReadFrom(header.Src)
 }
 
-func (p *proxy) forwardResponses(broker, client net.Conn, pending <-chan exchange) {
+func (p *proxy) forwardResponses(id int32, broker, client net.Conn, pending <-chan exchange) {
 	for {
 		frame, err := readFrame(broker)
 		if err != nil {
 			return
 		}
-		frame, err = p.handleResponse(<-pending, frame)
+		frame, err = p.handleResponse(id, <-pending, frame)
+		if errors.Is(err, errResponseLost) {
+			return
+		}
 		if err != nil {
 			p.t.Errorf("proxy: %v", err)
 			return
@@ -171,9 +195,9 @@ func (p *proxy) forwardResponses(broker, client net.Conn, pending <-chan exchang
 }
 
 // handleResponse returns the frame for the client.
-func (p *proxy) handleResponse(e exchange, frame []byte) ([]byte, error) {
+func (p *proxy) handleResponse(id int32, e exchange, frame []byte) ([]byte, error) {
 	key := kmsg.Key(e.request.Key())
-	if e.observer == nil && key != kmsg.Metadata && key != kmsg.FindCoordinator {
+	if e.observer == nil && e.tap == nil && key != kmsg.Metadata && key != kmsg.FindCoordinator {
 		return frame, nil
 	}
 	response := e.request.ResponseKind()
@@ -186,7 +210,14 @@ func (p *proxy) handleResponse(e exchange, frame []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("decode the response to %s: %w", key.Name(), err)
 	}
+	if e.tap != nil && !e.tap.pass(id, e.request, response) {
+		return nil, errResponseLost
+	}
 	switch r := response.(type) {
+	case *kmsg.ProduceResponse:
+		for i, b := range r.Brokers {
+			r.Brokers[i].Port = p.ports[b.NodeID]
+		}
 	case *kmsg.FetchResponse:
 		e.response = r
 		e.observer.mu.Lock()

@@ -117,3 +117,46 @@ func (s *saramaLibrary) produce(c command) (err error) {
 	_, _, err = s.producer.SendMessage(&sarama.ProducerMessage{Topic: c.topic, Partition: c.partition, Key: key, Value: key})
 	return err
 }
+
+type saramaProducer struct{ sarama.AsyncProducer }
+
+func (s *saramaLibrary) open(c openCommand) (goProducer, error) {
+	config := s.config()
+	config.ClientID = c.name
+	config.Metadata.Full = false
+	config.Net.MaxOpenRequests = 1 // idempotence requires it
+	config.Producer.Idempotent = true
+	config.Producer.Retry.Max = producerRetries
+	config.Producer.Retry.Backoff = retryBackoff
+	config.Producer.Transaction.ID = c.transactionalID
+	config.Producer.Transaction.Retry.Max = producerRetries
+	p, err := sarama.NewAsyncProducer(c.brokers, config)
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		for m := range p.Successes() {
+			m.Metadata.(func(error))(nil)
+		}
+	}()
+	go func() {
+		for e := range p.Errors() {
+			e.Msg.Metadata.(func(error))(e.Err)
+		}
+	}()
+	return saramaProducer{p}, nil
+}
+
+func (p saramaProducer) send(records []outgoing, done func(key string, err error)) {
+	for _, r := range records {
+		key := sarama.StringEncoder(r.key)
+		m := &sarama.ProducerMessage{Topic: r.topic, Partition: r.partition, Key: key, Value: key}
+		m.Metadata = func(err error) { done(r.key, err) }
+		p.Input() <- m
+	}
+}
+
+func (p saramaProducer) begin() error  { return p.BeginTxn() }
+func (p saramaProducer) commit() error { return p.CommitTxn() }
+func (p saramaProducer) abort() error  { return p.AbortTxn() }
+func (p saramaProducer) close()        { p.AsyncClose() }

@@ -2,11 +2,14 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.zip.CRC32;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -27,6 +30,7 @@ public class Driver {
     public static void main(String[] args) throws Exception {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         Thread consumer = null;
+        Map<String, NamedProducer> named = new HashMap<>();
         System.out.println("ready");
         for (String line = input.readLine(); line != null; line = input.readLine()) {
             String[] words = line.split(" ");
@@ -34,6 +38,7 @@ public class Driver {
                 case "read" -> consumer = start(() -> read(words));
                 case "join" -> consumer = start(() -> join(words[1], words[2]));
                 case "produce" -> produce(words[1], words[2], Integer.parseInt(words[3]), words[4]);
+                case "producer" -> named.computeIfAbsent(words[1], NamedProducer::new).dispatch(words);
                 case "stop" -> {
                     stopping = true;
                     consumer.join();
@@ -106,6 +111,84 @@ public class Driver {
             System.out.println("acked");
         } catch (ExecutionException error) {
             printError("rejected", error);
+        }
+    }
+
+    /** A producer that runs its commands in its own thread. */
+    private static final class NamedProducer {
+        private final ExecutorService thread = Executors.newSingleThreadExecutor();
+        private final String name;
+        private KafkaProducer<String, String> client;
+
+        NamedProducer(String name) {
+            this.name = name;
+        }
+
+        void dispatch(String[] words) {
+            List<String> arguments = List.of(words).subList(3, words.length);
+            thread.execute(() -> {
+                switch (words[2]) {
+                    case "open" -> attempt("open", () -> open(arguments));
+                    case "send" -> arguments.forEach(this::send);
+                    case "begin" -> attempt("begin", client::beginTransaction);
+                    case "commit" -> attempt("commit", client::commitTransaction);
+                    case "abort" -> attempt("abort", client::abortTransaction);
+                    case "close" -> close();
+                    default -> throw new IllegalArgumentException("unknown command: " + words[2]);
+                }
+            });
+        }
+
+        private void open(List<String> arguments) {
+            Properties properties = new Properties();
+            properties.put("bootstrap.servers", arguments.get(0));
+            properties.put("client.id", name);
+            properties.put("linger.ms", "0");
+            properties.put("metric.reporters", "");
+            properties.put("enable.metrics.push", "false");
+            boolean transactional = arguments.size() > 2;
+            if (transactional) {
+                properties.put("transactional.id", arguments.get(2));
+            }
+            client = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer());
+            if (transactional) {
+                client.initTransactions();
+            }
+        }
+
+        private void send(String record) {
+            String[] fields = record.split(":");
+            String key = fields[2];
+            try {
+                client.send(new ProducerRecord<>(fields[0], Integer.valueOf(fields[1]), key, key),
+                    (metadata, error) -> report(key, error));
+            } catch (RuntimeException error) {
+                report(key, error);
+            }
+        }
+
+        private void close() {
+            thread.shutdown();
+            if (client != null) {
+                client.close(Duration.ZERO);
+            }
+        }
+
+        private void attempt(String what, Runnable command) {
+            try {
+                command.run();
+                report(what, null);
+            } catch (RuntimeException error) {
+                report(what, error);
+            }
+        }
+
+        private void report(String what, Exception error) {
+            if (error == null) {
+                System.out.println(name + " ok " + what);
+            } else {
+                printError(name + " failed " + what, error);
+            }
         }
     }
 

@@ -35,6 +35,46 @@ class Aiokafka:
             await self.producer.start()
         await self.producer.send_and_wait(topic, key=key, value=key, partition=partition)
 
+    def open(self, command: driver.Open) -> driver.Producer:
+        producer = NamedProducer(self)
+        self.run(producer.start(command))
+        return producer
+
+
+class NamedProducer:
+    client: AIOKafkaProducer
+
+    def __init__(self, library: Aiokafka) -> None:
+        self.run = library.run
+
+    async def start(self, command: driver.Open) -> None:
+        self.client = AIOKafkaProducer(
+            bootstrap_servers=command.brokers,
+            client_id=command.name,
+            enable_idempotence=True,
+            transactional_id=command.transactional_id,
+        )
+        await self.client.start()
+
+    def send(self, topic: str, partition: int, key: bytes, done: driver.Done) -> None:
+        async def enqueue() -> None:
+            result = await self.client.send(topic, key=key, value=key, partition=partition)
+            result.add_done_callback(lambda finished: done(finished.exception()))
+
+        self.run(enqueue())
+
+    def begin(self) -> None:
+        self.run(self.client.begin_transaction())
+
+    def commit(self) -> None:
+        self.run(self.client.commit_transaction())
+
+    def abort(self) -> None:
+        self.run(self.client.abort_transaction())
+
+    def close(self) -> None:
+        self.run(self.client.stop())
+
 
 async def read(command: driver.Read, stop: threading.Event) -> None:
     consumer = AIOKafkaConsumer(

@@ -52,6 +52,38 @@ class KafkaPython:
             self.producer = KafkaProducer(bootstrap_servers=brokers.split(","))
         self.producer.send(topic, key=key, value=key, partition=partition).get()
 
+    def open(self, command: driver.Open) -> driver.Producer:
+        return NamedProducer(command)
+
+
+class NamedProducer:
+    def __init__(self, command: driver.Open) -> None:
+        self.client = KafkaProducer(
+            bootstrap_servers=command.brokers,
+            client_id=command.name,
+            transactional_id=command.transactional_id,
+            reconnect_backoff_max_ms=1000,
+        )
+        if command.transactional_id:
+            self.client.init_transactions()
+
+    def send(self, topic: str, partition: int, key: bytes, done: driver.Done) -> None:
+        result = self.client.send(topic, key=key, value=key, partition=partition)
+        result.add_callback(lambda _: done(None))
+        result.add_errback(done)
+
+    def begin(self) -> None:
+        self.client.begin_transaction()
+
+    def commit(self) -> None:
+        self.client.commit_transaction()
+
+    def abort(self) -> None:
+        self.client.abort_transaction()
+
+    def close(self) -> None:
+        self.client.close(timeout=0)
+
 
 def consume(consumer: KafkaConsumer, stop: threading.Event, poll_ms: int) -> None:
     while not stop.is_set():

@@ -5,12 +5,16 @@ const readline = require('node:readline');
 const zlib = require('node:zlib');
 const { CompressionCodecs, CompressionTypes, Kafka, logLevel } = require('kafkajs');
 
-/** @import { Consumer, EachMessagePayload, Producer } from 'kafkajs' */
+/** @import { Consumer, EachMessagePayload, Message, Producer, Transaction } from 'kafkajs' */
 
 const fetchWaitMs = 100;
 const commitIntervalMs = 200;
 const heartbeatIntervalMs = 500;
 const sessionTimeoutMs = 6000;
+// The default of one second is too short for a busy host.
+const connectionTimeoutMs = 30000;
+const retryBackoffMs = 250;
+const producerRetries = 400;
 
 /**
  * Loads a library that decompresses and has no types.
@@ -38,6 +42,7 @@ function connect(brokers, clientId) {
   return new Kafka({
     brokers: brokers.split(','),
     clientId,
+    connectionTimeout: connectionTimeoutMs,
     logLevel: logLevel.WARN,
     logCreator: () => ({ log }) => console.error(log.message, log.error ?? ''),
   });
@@ -142,7 +147,88 @@ async function produce([brokers, topic, partition, key]) {
   }
 }
 
+/** A producer that runs its commands in order. */
+class NamedProducer {
+  /** @type {Producer | undefined} */
+  client;
+  /** @type {Transaction | undefined} */
+  transaction;
+  previous = Promise.resolve();
+
+  /** @param {string} name */
+  constructor(name) {
+    this.name = name;
+  }
+
+  /** @param {string[]} words the command and its arguments */
+  dispatch([verb, ...words]) {
+    this.previous = this.previous.then(async () => {
+      if (verb === 'send') {
+        // The next command does not wait for the result.
+        this.report(words.map((word) => word.split(':')[2]), this.send(words));
+      } else if (verb === 'close') {
+        await this.client?.disconnect();
+      } else {
+        await this.report([verb], this.run(verb, words));
+      }
+    });
+  }
+
+  /**
+   * @param {string} verb
+   * @param {string[]} words the arguments of the command
+   */
+  async run(verb, [brokers, , transactionalId]) {
+    switch (verb) {
+      case 'open': {
+        const retry = { retries: producerRetries, initialRetryTime: retryBackoffMs, maxRetryTime: retryBackoffMs };
+        this.client = connect(brokers, this.name).producer({ idempotent: true, transactionalId, retry });
+        await this.client.connect();
+        break;
+      }
+      case 'begin':
+        this.transaction = await this.client?.transaction();
+        break;
+      case 'commit':
+        await this.transaction?.commit();
+        break;
+      case 'abort':
+        await this.transaction?.abort();
+        break;
+      default:
+        throw new Error(`unknown command: ${verb}`);
+    }
+  }
+
+  /** @param {string[]} records */
+  async send(records) {
+    /** @type {Map<string, Message[]>} */
+    const byTopic = new Map();
+    for (const record of records) {
+      const [topic, partition, key] = record.split(':');
+      byTopic.set(topic, [...(byTopic.get(topic) ?? []), { partition: Number(partition), key, value: key }]);
+    }
+    const topicMessages = [...byTopic].map(([topic, messages]) => ({ topic, messages }));
+    await (this.transaction ?? this.client)?.sendBatch({ topicMessages });
+  }
+
+  /**
+   * @param {string[]} subjects the keys or the command
+   * @param {Promise<void>} result
+   */
+  async report(subjects, result) {
+    try {
+      await result;
+      subjects.forEach((what) => console.log(this.name, 'ok', what));
+    } catch (error) {
+      subjects.forEach((what) => printError(`${this.name} failed ${what}`, error));
+    }
+  }
+}
+
 async function serve() {
+  /** @type {Map<string, NamedProducer>} */
+  const named = new Map();
   /** @type {Consumer | undefined} */
   let consumer;
   console.log('ready');
@@ -158,6 +244,13 @@ async function serve() {
       case 'produce':
         await produce(words);
         break;
+      case 'producer': {
+        const [name, ...command] = words;
+        const target = named.get(name) ?? new NamedProducer(name);
+        named.set(name, target);
+        target.dispatch(command);
+        break;
+      }
       case 'stop':
         await consumer?.disconnect();
         console.log('stopped');

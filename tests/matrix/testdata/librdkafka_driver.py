@@ -1,7 +1,7 @@
 """The driver of librdkafka, through confluent-kafka."""
 
 import threading
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import cast
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -54,6 +54,49 @@ class Librdkafka:
         self.producer.flush()
         if results != [None]:
             raise KafkaException(*results)
+
+    def open(self, command: driver.Open) -> driver.Producer:
+        return NamedProducer(command)
+
+
+class NamedProducer:
+    def __init__(self, command: driver.Open) -> None:
+        transactional = {"transactional.id": command.transactional_id} if command.transactional_id else {}
+        self.client = Producer({
+            "bootstrap.servers": command.brokers,
+            "client.id": command.name,
+            "enable.idempotence": True,
+            "linger.ms": 0,
+            "reconnect.backoff.max.ms": 1000,
+            # The client otherwise needs five minutes to notice a topic that was missing at its last refresh.
+            "topic.metadata.refresh.interval.ms": 3000,
+            **transactional,
+        })
+        if transactional:
+            self.client.init_transactions()
+        self.closed = threading.Event()
+        threading.Thread(target=self.deliver_results, daemon=True).start()
+
+    def deliver_results(self) -> None:
+        while not self.closed.is_set():
+            # A fatal error is raised here, and the records get their own errors.
+            with suppress(KafkaException, SystemError):
+                self.client.poll(1)
+
+    def send(self, topic: str, partition: int, key: bytes, done: driver.Done) -> None:
+        self.client.produce(topic, key=key, value=key, partition=partition, on_delivery=lambda error, _: done(error))
+
+    def begin(self) -> None:
+        self.client.begin_transaction()
+
+    def commit(self) -> None:
+        self.client.commit_transaction()
+
+    def abort(self) -> None:
+        self.client.abort_transaction()
+
+    def close(self) -> None:
+        self.closed.set()
 
 
 def consume(consumer: Consumer, stop: threading.Event) -> None:
