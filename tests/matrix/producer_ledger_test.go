@@ -71,7 +71,7 @@ const (
 	visible visibility = iota
 	hidden
 	undecided
-	erased // the topic was deleted before the marker arrived
+	erased // the topic was deleted or the run ended before the marker arrived
 )
 
 type storedRecord struct {

@@ -119,6 +119,7 @@ func (r *producerRun) execute() {
 		stall, isViolation := errors.AsType[violation](err)
 		if isViolation {
 			r.violation = stall
+			r.checkAfterStall()
 			return
 		}
 		if err != nil {
@@ -127,6 +128,25 @@ func (r *producerRun) execute() {
 		}
 	}
 	r.violation = r.ledger.check(r.driver.client)
+}
+
+// checkAfterStall checks the records up to a stall, which must not hide a loss. It skips open transactions.
+func (r *producerRun) checkAfterStall() {
+	ctx, cancel := context.WithTimeout(r.wave.ctx, waitTimeout)
+	defer cancel()
+	r.arrived()
+	r.exposed()
+	for i := range r.partitions {
+		r.err = r.readLog(ctx, i)
+		if r.err != nil {
+			return
+		}
+		r.ledger.logs[i].decide(erased, func(storedRecord) bool { return true })
+	}
+	found := r.ledger.check(r.driver.client)
+	if found.severity > stalled {
+		r.violation = found
+	}
 }
 
 func (r *producerRun) runStep(s producerStep) error {
