@@ -137,6 +137,41 @@ func TestElectionWaitsForItsSuccessor(t *testing.T) {
 		config.Property{Name: "replica.lag.time.max.ms", Value: "30000"})
 }
 
+// TestElectionWaitsForCommits checks that a slow third replica does not make the election fail a batch that the
+// successor has. Its producer would repeat it.
+func TestElectionWaitsForCommits(t *testing.T) {
+	withHalfBroken(t, func(c *halfBroken) {
+		c.create("t", []int32{c.active, c.a, c.b})
+		c.nodes[c.a].reassign("t", []int32{c.a, c.active, c.b})
+		defer c.hosts[c.b].disk.Add(faultfs.Rule{Ops: []faultfs.Op{faultfs.OpSync}, Delay: time.Second})()
+		cl := c.nodes[c.active].client()
+		defer cl.conn.Close()
+		result := make(chan int16)
+		go func() { result <- cl.produce("t", 0, -1, records(c.t, batch.CodecNone, "x")).ErrorCode }()
+		pass(100 * time.Millisecond)
+		elected := c.nodes[c.a].electPreferred()
+		if produced := kafka.ErrorCode(<-result); produced != kafka.ErrNone || elected != kafka.ErrNone {
+			c.t.Errorf("the write returned %s, and the election %s", produced, elected)
+		}
+	}, manualElections)
+}
+
+// TestLastReplicaReportsItsShutdown checks the report of records that only the stopping broker has.
+func TestLastReplicaReportsItsShutdown(t *testing.T) {
+	withHalfBroken(t, func(c *halfBroken) {
+		c.create("t", []int32{c.active, c.a}, "min.insync.replicas=2")
+		c.stop(c.a)
+		last := c.nodes[c.active]
+		cl := last.client()
+		code := cl.produce("t", 0, 1, records(c.t, batch.CodecNone, "x")).ErrorCode
+		cl.conn.Close()
+		c.stop(c.active)
+		if code != 0 || !last.events.has("handover-incomplete") {
+			c.t.Errorf("the write returned %d, or the shutdown does not report it", code)
+		}
+	})
+}
+
 // TestShutdownProceedsWithoutItsSuccessor checks that a follower that stops fetching only delays a shutdown.
 func TestShutdownProceedsWithoutItsSuccessor(t *testing.T) {
 	withHalfBroken(t, func(c *halfBroken) {

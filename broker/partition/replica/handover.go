@@ -24,6 +24,8 @@ const (
 type handOver struct {
 	// exposed is the end of the last batch that a change of the leader could lose, or make its producer repeat.
 	exposed int64
+	// exposedAll is like exposed for acks=all. Such a batch is repeated unless the change follows its commit.
+	exposedAll int64
 	// acknowledged is the end of the last batch that was acknowledged.
 	acknowledged int64
 	// successorsEnd is the lowest D of the replicas that can take over. It is valid while handsOver holds.
@@ -52,10 +54,13 @@ func (p *Produce) Exposed() bool {
 // Draining reports whether the leader has stopped writes for a planned change.
 func (r *Replica) Draining() bool { return r.leading() && r.handOver.attempt.draining }
 
-// Drained reports whether each replica that can take over has all exposed batches.
+// Drained reports whether each replica that can take over has all exposed batches, and those are acknowledged.
 func (r *Replica) Drained() bool {
 	if !r.handsOver() || len(r.followers) == 0 {
 		return true
+	}
+	if min(r.handOver.exposedAll, r.log.Next()) > r.hw && !r.belowMinISR() {
+		return false
 	}
 	return r.exposedEnd() <= max(r.hw, min(r.committable(), r.handOver.successorsEnd))
 }
@@ -67,8 +72,19 @@ func (r *Replica) Leave(now Times, ready *Ready) {
 	}
 	r.shuttingDown = true
 	if r.leading() {
-		r.handOver.attempt = drainAttempt{draining: len(r.role.ISR) > 1, until: now.Mono.Add(DrainMax)}
+		hasSuccessor := len(r.role.ISR)+len(r.role.ELR) > 1
+		r.handOver.attempt = drainAttempt{draining: hasSuccessor, until: now.Mono.Add(DrainMax)}
 		r.advance(now, ready)
+	}
+}
+
+// noteExposed records the end of an exposed batch. A drain ignores acks=0, because it might otherwise never end.
+func (r *Replica) noteExposed(acks int8, end int64) {
+	if acks != AcksNone || !r.Draining() {
+		r.handOver.exposed = end
+	}
+	if acks == AcksAll {
+		r.handOver.exposedAll = end
 	}
 }
 
@@ -116,13 +132,13 @@ func (r *Replica) stepHandOver(now Times, ready *Ready) {
 }
 
 // successorsEnd returns the lowest D of the replicas that can take over. In a shutdown, the controller
-// chooses any member of the ISR, and may wait for a follower to join it.
+// chooses any member of the ISR or the ELR, and may wait for a follower to join the ISR.
 func (r *Replica) successorsEnd(now Times) int64 {
 	end := int64(math.MaxInt64)
 	for i := range r.followers {
 		f := &r.followers[i]
-		electable := r.shuttingDown && (r.inMaximalISR(f.broker) || r.aboutToJoin(now, f))
-		if electable || slices.Contains(r.role.PlannedLeader, f.broker) {
+		electable := r.inMaximalISR(f.broker) || r.aboutToJoin(now, f) || slices.Contains(r.role.ELR, f.broker)
+		if (r.shuttingDown && electable) || slices.Contains(r.role.PlannedLeader, f.broker) {
 			end = min(end, f.durable)
 		}
 	}

@@ -69,8 +69,8 @@ func (r *Replica) Produce(now Times, p Produce, ready *Ready) {
 	}
 	ready.Ops = append(ready.Ops, r.log.Append(now.Wall, p.Batch, r.role.LeaderEpoch, p.Data))
 	w.end = r.log.Next()
-	if p.Exposed() && (p.Acks != AcksNone || !r.Draining()) { // otherwise the drain might never end
-		r.handOver.exposed = w.end
+	if p.Exposed() {
+		r.noteExposed(p.Acks, w.end)
 	}
 	if roll := ready.Ops[len(ready.Ops)-1].Append.Roll; roll != nil {
 		r.rolled(roll, w.base, ready)

@@ -204,10 +204,11 @@ func replicationEvents() []Event {
 		{
 			Name:  "handover-incomplete",
 			Level: "WARN",
-			Meaning: "A controlled shutdown proceeds although an in-sync replica did not catch up within two " +
+			Meaning: "A controlled shutdown proceeds although an eligible replica did not catch up within two " +
 				"seconds. If that replica is elected, the last records with `acks=1` are lost.",
-			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}},
-			Action: "Run `moldau doctor` to find the slow replica. Use `acks=all` for records that must not be lost.",
+			Attrs: []Attr{{Key: "topic"}, {Key: "partition"}},
+			Action: "If the other replicas are stopped, start this broker before them. Otherwise run " +
+				"`moldau doctor` to find the slow replica. Use `acks=all` for records that must not be lost.",
 		},
 		{
 			Name:    "isr-refused",
