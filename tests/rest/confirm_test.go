@@ -58,6 +58,10 @@ func TestAutomaticCommitsCoverOnlyConfirmedRecords(t *testing.T) {
 		})
 		expectOffset(c, "shared", "3")
 	})
+	c.run("a new subscription confirms nothing", func(_ *testing.T, c client) {
+		c.expect("POST "+process(c, "changed")+"/subscription", `{"topics":["jobs","other"]}`, 204)
+		expectOffset(c, "changed", "1")
+	})
 	c.run("a client that unsubscribes confirms its records", func(_ *testing.T, c client) {
 		c.expect("DELETE "+process(c, "left")+"/subscription", "", 204)
 		expectOffset(c, "left", "2")

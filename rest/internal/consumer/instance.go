@@ -127,7 +127,6 @@ func (in *Instance) Assign(ctx context.Context, keys []metadata.Key) error {
 	case len(keys) > partitionsMax:
 		return wire.Errorf(http.StatusUnprocessableEntity, "An instance can have at most %d partitions.", partitionsMax)
 	}
-	in.confirm()
 	if err := in.autoCommit(ctx); err != nil {
 		return err
 	}

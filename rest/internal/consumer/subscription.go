@@ -66,7 +66,8 @@ func (in *Instance) Subscribe(ctx context.Context, topics []string, pattern stri
 	if err != nil {
 		return err
 	}
-	if err := in.Unsubscribe(ctx); err != nil {
+	err = in.release(ctx)
+	if err != nil {
 		return err
 	}
 	s.joined.Store(len(existing) == 0) // the client joins only when a topic exists
@@ -153,6 +154,12 @@ func (in *Instance) join(s *subscription) (err error) {
 // Unsubscribe removes the subscription or the manual assignment.
 func (in *Instance) Unsubscribe(ctx context.Context) error {
 	in.confirm()
+	return in.release(ctx)
+}
+
+// release gives up the partitions. It confirms nothing, because a client can change its subscription while it
+// processes records.
+func (in *Instance) release(ctx context.Context) error {
 	err := in.autoCommit(ctx)
 	in.leave()
 	in.mu.Lock()
