@@ -172,23 +172,22 @@ func TestLastReplicaReportsItsShutdown(t *testing.T) {
 	})
 }
 
-// TestShutdownProceedsWithoutItsSuccessor checks that a follower that stops fetching only delays a shutdown.
-func TestShutdownProceedsWithoutItsSuccessor(t *testing.T) {
+// TestShutdownSkipsASlowSuccessor checks that the next replica is not elected without the last records.
+func TestShutdownSkipsASlowSuccessor(t *testing.T) {
 	withHalfBroken(t, func(c *halfBroken) {
-		c.create("t", []int32{c.a, c.active, c.b})
+		c.create("t", []int32{c.a, c.b, c.active})
 		p := c.produceWithLeaderAcks(c.active)
 		pass(time.Second)
-		repair := c.hangDisk(c.b)
+		c.hosts[c.b].block(brokerAddress(c.a))
 		pass(100 * time.Millisecond)
 		log := c.nodes[c.a].events
 		c.stop(c.a)
-		repair()
-		if !log.has("handover-incomplete") {
-			c.t.Error("the shutdown does not report the follower")
+		c.hosts[c.b].block()
+		if leader := c.state(c.active).Leader; leader != c.active || log.has("handover-incomplete") {
+			c.t.Errorf("broker %d leads, want %d without a warning", leader, c.active)
 		}
-		close(p.stop)
-		<-p.stopped
-	})
+		p.finish()
+	}, manualElections)
 }
 
 // TestDeletedRecordsDoNotReturn elects a replica that was offline during a deletion.

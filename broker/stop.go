@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/cluster/identity"
-	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
@@ -130,39 +129,6 @@ func (b *Broker) leave() error {
 	}()
 	defer close(done)
 	return b.uplink.ControlledShutdown(stop)
-}
-
-// drainPoll is the interval at which a shutdown checks whether the successors have caught up.
-const drainPoll = 10 * time.Millisecond
-
-// drain stops the writes that a change of the leader could lose, and waits for the successors to catch up.
-func (b *Broker) drain() {
-	until := b.cfg.Clock.Mono().Add(replica.DrainMax)
-	undrained := b.manager.Load().Leave()
-	for len(undrained) > 0 && b.cfg.Clock.Mono() < until {
-		b.cfg.Clock.Sleep(drainPoll, nil)
-		undrained = b.manager.Load().Leave()
-	}
-	for _, h := range undrained {
-		b.cfg.Events.Emit(HandOverIncomplete{Topic: h.Topic, Partition: h.ID.Partition})
-	}
-}
-
-// HandOverIncomplete reports that a shutdown proceeds although a possible successor lacks some records.
-type HandOverIncomplete struct {
-	Topic     string
-	Partition int32
-}
-
-// Kind implements event.Event.
-func (HandOverIncomplete) Kind() string { return "handover-incomplete" }
-
-// Level returns slog.LevelWarn.
-func (HandOverIncomplete) Level() slog.Level { return slog.LevelWarn }
-
-// Attrs implements event.Event.
-func (e HandOverIncomplete) Attrs() []slog.Attr {
-	return []slog.Attr{slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition))}
 }
 
 // NotLetGo reports that the controller did not move this broker's leaderships before the broker

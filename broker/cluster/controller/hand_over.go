@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // handOverPause is how long automatic preferred leader elections skip a replica after its request for a handover,
@@ -31,14 +32,15 @@ func (s *session) isCorrupt(id kafka.TopicPartition, now clock.Mono) bool {
 	return slices.ContainsFunc(s.corrupt, func(r corruptReplica) bool { return r.id == id && now < r.until })
 }
 
-// handOver elects one of the successors that a leader with a corrupt log has named. The election is
+// handOver elects one of the successors that a corrupt or stopping leader has named. The election is
 // clean, and the former leader stays in the ISR.
 func (x *decisionBuilder) handOver(from int32, topic *metaimage.Topic, ap *kmsg.AlterPartitionRequestTopicPartition, successors []int32) kmsg.AlterPartitionResponseTopicPartition {
 	p := topic.Partition(ap.Partition)
 	if p == nil {
 		return partitionError(ap.Partition, kafka.ErrUnknownTopicOrPartition)
 	}
-	if i, ok := x.m.sessions.find(from); ok {
+	planned := extension.Has(&ap.UnknownTags, extension.TagHandOver)
+	if i, ok := x.m.sessions.find(from); ok && !planned {
 		x.m.sessions.list[i].noteCorrupt(kafka.TopicPartition{Topic: topic.ID, Partition: p.ID})
 	}
 	if p.Leader != from || p.LeaderEpoch != ap.LeaderEpoch {

@@ -65,6 +65,17 @@ func (r *Replica) Drained() bool {
 	return r.exposedEnd() <= max(r.hw, min(r.committable(), r.handOver.successorsEnd))
 }
 
+// CompleteMembers returns the followers in the ISR that have all acknowledged records. During a shutdown, they
+// keep that property.
+func (r *Replica) CompleteMembers() (brokers []int32) {
+	for i := range r.followers {
+		if f := &r.followers[i]; f.member && f.durable >= r.handOver.acknowledged {
+			brokers = append(brokers, f.broker)
+		}
+	}
+	return brokers
+}
+
 // Leave prepares the replica for the controlled shutdown of its broker. Further calls have no effect.
 func (r *Replica) Leave(now Times, ready *Ready) {
 	if r.shuttingDown {

@@ -70,9 +70,16 @@ func (s *Shard) resumeDeferred() {
 	}
 }
 
+// Undrained is a leader with a possible successor that lacks records.
+type Undrained struct {
+	*Handle
+	LeaderEpoch int32
+	Complete    []int32 // the members of the ISR that have them
+}
+
 // Leave prepares all replicas, including those that open later, for a controlled shutdown. It returns the
 // leaders whose successors still lack records. The caller repeats it until there are none.
-func (m *Manager) Leave() (undrained []*Handle) {
+func (m *Manager) Leave() (undrained []Undrained) {
 	for _, s := range m.shards {
 		message := &leave{done: make(chan struct{})}
 		if s.in.Put(message) {
@@ -84,7 +91,7 @@ func (m *Manager) Leave() (undrained []*Handle) {
 }
 
 type leave struct {
-	undrained []*Handle
+	undrained []Undrained
 	done      chan struct{}
 }
 
@@ -97,7 +104,7 @@ func (m *leave) on(s *Shard) {
 		h.machine.Leave(s.now, &s.ready)
 		s.execute(h)
 		if !h.machine.Drained() {
-			m.undrained = append(m.undrained, h)
+			m.undrained = append(m.undrained, Undrained{h, h.machine.LeaderEpoch(), h.machine.CompleteMembers()})
 		}
 	}
 	close(m.done)

@@ -201,7 +201,7 @@ func Rows() []Row {
 		{
 			Name: "TagHandOver", Kind: MessageTag, Number: 10048, Since: "0.6.0",
 			Messages:   []string{"AlterPartitionRequest.Topics.Partitions"},
-			Purpose:    "reports that the planned leader has caught up. The request has an empty ISR.",
+			Purpose:    "reports that the planned leader or the successors have caught up. The ISR is empty.",
 			Encoding:   "Empty.",
 			Permission: clusterAction,
 		},
