@@ -73,8 +73,11 @@ get ´NOT_LEADER_OR_FOLLOWER´ until the producer has retried the first batch. K
 reject the first one.
 
 **Unknown producers.** A producer that is unknown to a partition may continue with its previous sequence numbers, for example after
-the topic was deleted and recreated. It must send its first batch twice. The first attempt gets ´NOT_LEADER_OR_FOLLOWER´, which makes
-the client retry its batches in order. Kafka accepts the first attempt. From version 4.5, Kafka rejects it with
+the topic was deleted and recreated. From Produce version 8, it must send its first batch twice.
+The first attempt gets ´NOT_LEADER_OR_FOLLOWER´, which makes the client retry its batches in order. With earlier
+versions, that happens only if this broker has rejected the preceding batch
+([ADR 0129](../adr/0129-first-batch-of-an-unknown-producer.md)).
+Kafka accepts the first attempt. From version 4.5, Kafka rejects it with
 ´OUT_OF_ORDER_SEQUENCE_NUMBER´ if the log is empty, which is fatal to a librdkafka producer.
 
 **Recreated topics.** If a topic is recreated during a transaction that wrote to it, the next batch for that partition gets
