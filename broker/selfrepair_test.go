@@ -237,15 +237,22 @@ func TestRepairBelowTheLocalStart(t *testing.T) {
 	}
 }
 
-// setLocalStart changes the checkpoint of a stopped node. A follower adopts its leader's local start, which
-// can be within one of its own segments.
+// setLocalStart changes the checkpoint of a stopped node, and the leader epoch file that confirms it. A follower
+// adopts its leader's local start, which can be within one of its own segments.
 func (c *repairCluster) setLocalStart(id int32, offset int64) {
 	c.t.Helper()
-	if err := change(c.disks[id], path.Join(c.stored(id)[0].file, "../../log-start-offset-checkpoint"), func(f vfs.File, _ int64) error {
-		_, err := f.WriteAt(fmt.Appendf(nil, "0\n1\nt 0 %d\n", offset), 0)
-		return err
-	}); err != nil {
-		c.t.Fatal(err)
+	segment := c.stored(id)[0].file
+	for _, file := range []struct{ name, format string }{
+		{"../../log-start-offset-checkpoint", "0\n1\nt 0 %d\n"},
+		{"../leader-epoch-checkpoint", "0\n1\n0 %d\n"},
+	} {
+		err := change(c.disks[id], path.Join(segment, file.name), func(f vfs.File, _ int64) error {
+			_, err := f.WriteAt(fmt.Appendf(nil, file.format, offset), 0)
+			return err
+		})
+		if err != nil {
+			c.t.Fatal(err)
+		}
 	}
 }
 

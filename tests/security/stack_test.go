@@ -33,7 +33,10 @@ func passwordOf(user string) string { return planted + "-" + user }
 // file writes a file, with DIR replaced by the stack's directory, and returns its path.
 func (s *stack) file(name, text string) string {
 	path := filepath.Join(s.dir, name)
-	if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "DIR", s.dir)), 0o600); err != nil {
+	if !strings.HasPrefix(text, "-----BEGIN") { // base64 can contain these letters
+		text = strings.ReplaceAll(text, "DIR", s.dir)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
 	return path

@@ -115,7 +115,7 @@ func TestExamples(t *testing.T) {
 	}{"clickstream": {clickstream, 2}, "fraud": {fraud, 2}, "logs": {logs, 1}, "sensors": {sensors, 2}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			events, want := newGenerator(1, 1_800_000_000_000).events(name, 200), truth{}
+			events, want := newGenerator(1, 1_699_999_200_000).events(name, 200), truth{}
 			if example.compute(events, want); len(want) != example.queries {
 				t.Fatalf("the data gives results for %d of %d queries", len(want), example.queries)
 			}

@@ -147,7 +147,7 @@ func TestChangesWaitForSpace(t *testing.T) {
 		op   memfs.Op
 		name string
 	}{
-		{memfs.OpSync, journal.FilePrefix + "0001"},
+		{memfs.OpSync, journal.FilePrefix}, // a failed commit can end its block
 		{memfs.OpSync, seglog.LogSuffix},
 		{memfs.OpTruncate, seglog.LogSuffix},
 		{memfs.OpTruncate, seglog.IndexSuffix},
@@ -163,8 +163,7 @@ func TestChangesWaitForSpace(t *testing.T) {
 			w.checkpoint(false)
 			var calls atomic.Int32
 			fsys.OnCall(func(c memfs.Call) error {
-				name := strings.TrimSuffix(c.Name, ".tmp") // a block keeps the name under which it was opened
-				if c.Op == test.op && strings.HasSuffix(name, test.name) && calls.Add(1) <= 5 {
+				if c.Op == test.op && strings.Contains(c.Name, test.name) && calls.Add(1) <= 5 {
 					return vfs.ErrNoSpace
 				}
 				return nil
