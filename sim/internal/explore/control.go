@@ -66,8 +66,10 @@ func (zero) Read(p []byte) { clear(p) }
 
 // first returns the initial metadata of a world.
 func (w *World) first() *control {
+	// At this level elections do not wait for a handover, so they can happen in more states.
+	const level = clusterlevel.Version05
 	records := []metarecord.Record{
-		&metarecord.FeatureLevel{Name: metaimage.FeatureMetadataVersion, FeatureLevel: 33, Level: int16(metaimage.LevelNewest)},
+		&metarecord.FeatureLevel{Name: metaimage.FeatureMetadataVersion, FeatureLevel: 33, Level: level},
 		&metarecord.FeatureLevel{Name: metaimage.FeatureELR, FeatureLevel: 1},
 	}
 	p := &metarecord.Partition{TopicID: topicID, ISR: idsOf(w.ISR), Leader: idOf(0), LeaderEpoch: 1, PartitionEpoch: epochSpan}
@@ -117,8 +119,6 @@ func (w *World) machine(c *control, req kmsg.Request) *controller.Machine {
 		NodeID: 99, ClusterID: clusterID, Configs: settings{w}, Entropy: zero{},
 		SessionTimeout: time.Second, HeartbeatInterval: time.Second, DisconnectGrace: time.Second,
 		DefaultPartitions: 1, Bootstrap: controller.BootstrapFeatures(), Supported: controller.SupportedFeatures(), Out: w.Out,
-		// At this level elections do not wait for a handover, so they can happen in more states.
-		FirstLevel: clusterlevel.Version05,
 	})
 	if r, ok := req.(*kmsg.BrokerRegistrationRequest); ok {
 		w.heartbeatOthers(m, c, r.BrokerID)
