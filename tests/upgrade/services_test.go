@@ -70,6 +70,8 @@ func (s *system) startSQL(properties ...string) {
 	}
 	properties = append(properties, "listeners=http://"+address, "compression.type=zstd",
 		"ksql.streams.state.dir="+filepath.Join(s.dir, "sql"))
+	// The samples have event times in the year 2200, so they need the upgrade step for such times.
+	properties = append(properties, "moldau.sql.future.max.ms=6000000000000")
 	s.sql = node.StartService(s.t, "sql", s.node.Kafka, properties...)
 }
 
