@@ -42,7 +42,7 @@ func (s *system) checkLogs() {
 	s.expect("consume prices -e -g billing -f %o:%k=%v,", "2:tea=4,")
 	s.expect("group describe billing", "prices 0 3 3 0")
 	s.expect("config describe topic prices", "max.message.bytes 500000")
-	s.expect("consume payments -e", "first aborted second")
+	s.expect("consume payments -e --read-committed=false", "first aborted second")
 	s.expect("consume payments -e --read-committed", "first second")
 	s.expect("user list", "alice")
 	s.expect("acl list", "User:alice")

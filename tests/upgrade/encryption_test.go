@@ -44,7 +44,7 @@ func TestReleasedDataIsEncryptedAfterwards(t *testing.T) {
 			t.Errorf("plaintext remains: %q", found)
 		}
 		expect("consume prices -e -f %k=%v,", "rice=2,tea=4,") // the cleaner may remove the first record
-		expect("consume payments -e", "first aborted second")
+		expect("consume payments -e --read-committed=false", "first aborted second")
 		expect("consume payments -e --read-committed", "first second")
 		expect("group describe billing", "prices 0 2 3 1")
 		expect("user list", "alice")

@@ -20,7 +20,7 @@ func TestReleasedDataCanBeTiered(t *testing.T) {
 
 	s = start(t, binary, dir, properties...)
 	s.run("third\n", "produce payments")
-	s.expect("consume payments -e", "first aborted second third")
+	s.expect("consume payments -e --read-committed=false", "first aborted second third")
 	s.expect("consume payments -e --read-committed", "first second third")
 	s.expect("topic storage", "BROKER STORE CACHE-HITS CACHE-MISSES 1 available")
 }
