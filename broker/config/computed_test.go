@@ -26,7 +26,8 @@ func TestDescribeBrokerReturnsComputedDefaults(t *testing.T) {
 			want: "3 /b /b* 3* 3 3 3 3 3"},
 	} {
 		var values []string
-		for _, d := range DescribeBroker(Layers{Static: c.static, DefaultBroker: c.defaults}, c.brokers, names) {
+		layers := Layers{Static: c.static, DefaultBroker: c.defaults, Brokers: c.brokers}
+		for _, d := range DescribeBroker(layers, names) {
 			if d.Null || d.Synonyms[0].Value != d.Value {
 				t.Errorf("%d brokers: got %+v", c.brokers, d)
 			}

@@ -40,12 +40,12 @@ func DescribeGroup(l Layers, names []string) []Description {
 	return describe(&l, table.groups, names)
 }
 
-// DescribeBroker describes the properties of one node in a cluster with that many registered brokers.
-func DescribeBroker(l Layers, brokers int, names []string) []Description {
+// DescribeBroker describes the properties of one node.
+func DescribeBroker(l Layers, names []string) []Description {
 	l.Topic, l.Derived = nil, nil
 	out := describe(&l, table.brokers, names)
 	for i := range out {
-		l.describeComputedDefault(&out[i], brokers)
+		l.describeComputedDefault(&out[i], l.Brokers)
 	}
 	return append(out, describeOthers(l.brokerLayers(), names)...)
 }

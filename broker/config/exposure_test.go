@@ -17,7 +17,7 @@ func TestExposedAsDescribed(t *testing.T) {
 		t.Fatal(err)
 	}
 	described := map[string]string{}
-	for _, d := range DescribeBroker(b.Layers(), 1, nil) {
+	for _, d := range DescribeBroker(b.Layers(), nil) {
 		if described[d.Name] = d.Value; d.Value == "hunter2" {
 			t.Errorf("the value of %s is exposed", d.Name)
 		}

@@ -19,7 +19,7 @@ func FuzzLoad(f *testing.F) {
 				t.Fatalf("%s reads as %q %d, %v", l, host, port, err)
 			}
 		}
-		DescribeBroker(b.Layers(), 1, nil)
+		DescribeBroker(b.Layers(), nil)
 	})
 }
 

@@ -232,7 +232,7 @@ func TestDescribeMatchesKafka(t *testing.T) {
 	for _, d := range DescribeTopic(topic, nil) {
 		got["topic "+d.Name] = describeText(d)
 	}
-	for _, d := range DescribeBroker(l, 1, nil) {
+	for _, d := range DescribeBroker(l, nil) {
 		got["broker "+d.Name] = describeText(d)
 	}
 	resource := ""

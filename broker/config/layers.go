@@ -37,6 +37,7 @@ type Layers struct {
 	DefaultBroker Source // dynamic cluster-wide defaults (the entity with an empty name)
 	Static        Source // the node's properties
 	Group         Source // group overrides (group properties only); takes precedence like Topic
+	Brokers       int    // the number of registered brokers, on which some described defaults depend
 }
 
 // Origin is the source of an effective value. The numbers match ConfigSource in the protocol.

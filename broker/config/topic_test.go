@@ -118,7 +118,7 @@ func TestDescribeMasksEachURLOfAList(t *testing.T) {
 		"http://u:se,cr et@a:1, http://secret@b:2":  "http://u:********@a:1, http://********@b:2",
 		"http://u:secret@a:1 http://b:2,http://c:3": "http://u:********@a:1 http://b:2,http://c:3",
 	} {
-		got := DescribeBroker(Layers{Static: Map{name: list}}, 1, []string{name})[0]
+		got := DescribeBroker(Layers{Static: Map{name: list}}, []string{name})[0]
 		if got.Value != want || got.Synonyms[0].Value != want {
 			t.Errorf("got %+v, want %s", got, want)
 		}
@@ -127,7 +127,7 @@ func TestDescribeMasksEachURLOfAList(t *testing.T) {
 
 func TestDescribeHidesSecrets(t *testing.T) {
 	l := Layers{Static: Map{"ssl.keystore.password": "hunter2"}}
-	d := DescribeBroker(l, 1, []string{"ssl.keystore.password", "unheard"})
+	d := DescribeBroker(l, []string{"ssl.keystore.password", "unheard"})
 	if len(d) != 1 || !d[0].Null || !d[0].Sensitive || d[0].Value != "" || !d[0].Synonyms[0].Null || d[0].Synonyms[0].Value != "" {
 		t.Errorf("got %+v", d)
 	}

@@ -96,7 +96,8 @@ func (n NodeConfig) describeResource(
 		if wrong != "" {
 			return nil, kafka.ErrInvalidRequest, wrong
 		}
-		return config.DescribeBroker(l, img.NumBrokers(), names), kafka.ErrNone, ""
+		l.Brokers = img.NumBrokers()
+		return config.DescribeBroker(l, names), kafka.ErrNone, ""
 	case kmsg.ConfigResourceTypeBrokerLogger:
 		wrong := n.checkID(res.ResourceName)
 		if wrong != "" {
