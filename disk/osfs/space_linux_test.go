@@ -43,6 +43,7 @@ func TestOccupiedSpaceIsReadBack(t *testing.T) {
 		got := make([]byte, 10_000)
 		n, err := fsys.ReadStored(name, got, int64(off))
 		if errors.Is(err, errors.ErrUnsupported) {
+			// Some file systems, such as tmpfs on older kernels, reject O_DIRECT. Recovery then rewrites all bytes.
 			t.Skip("the temporary directory has no direct reads")
 		}
 		if err != nil || !bytes.Equal(got[:n], want[min(off, size):min(off+len(got), size)]) {
