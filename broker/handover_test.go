@@ -192,7 +192,12 @@ func TestShutdownSkipsASlowSuccessor(t *testing.T) {
 
 // TestDeletedRecordsDoNotReturn elects a replica that was offline during a deletion.
 func TestDeletedRecordsDoNotReturn(t *testing.T) {
-	for name, missed := range map[string]int64{"inside its log": 0, "beyond its log": 10} { //det:ok independent
+	cases := map[string]missedDeletion{
+		"inside its log":   {},
+		"beyond its log":   {records: 10},
+		"while unassigned": {unassigned: true},
+	}
+	for name, missed := range cases { //det:ok independent
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			onVirtualClock(t, func(t *testing.T) { checkDeletionAfterUncleanElection(t, missed) })
@@ -200,7 +205,13 @@ func TestDeletedRecordsDoNotReturn(t *testing.T) {
 	}
 }
 
-func checkDeletionAfterUncleanElection(t *testing.T, missed int64) {
+// missedDeletion is what happens while a replica is offline.
+type missedDeletion struct {
+	records    int64 // are written before the deletion
+	unassigned bool  // the replica is removed before the deletion, and added again afterwards
+}
+
+func checkDeletionAfterUncleanElection(t *testing.T, missed missedDeletion) {
 	c := newCluster(t)
 	defer c.stopAll()
 	c.voters()
@@ -217,13 +228,21 @@ func checkDeletionAfterUncleanElection(t *testing.T, missed int64) {
 	}
 	write(10)
 	c.stop(4)
-	write(missed)
-	want := 6 + missed
+	write(missed.records)
+	if missed.unassigned {
+		c.nodes[1].reassign("t", []int32{1})
+		c.await("the removal", func() bool { return len(c.nodes[1].sees("t").Replicas) == 1 })
+	}
+	want := 6 + missed.records
 	cl := c.nodes[1].client()
 	if r := cl.deleteRecords("t", 0, want); r.ErrorCode != 0 || r.LowWatermark != want {
 		t.Fatalf("the deletion returned %+v", r)
 	}
 	cl.conn.Close()
+	if missed.unassigned {
+		c.nodes[1].reassign("t", []int32{1, 4})
+		c.await("the assignment", func() bool { return len(c.nodes[2].sees("t").Replicas) == 2 })
+	}
 	c.stop(1)
 	c.begin(4, broker...).awaitReady()
 	c.append("t", "new")

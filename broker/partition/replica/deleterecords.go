@@ -138,7 +138,7 @@ func (r *Replica) minDurableStart() int64 {
 // recordedStart returns the offset up to which a deletion is safe from unclean elections. A replica outside
 // the ISR may not know the deletion, so the metadata must have it.
 func (r *Replica) recordedStart() int64 {
-	if !r.role.RecordsDeletions || len(r.role.ISR) == len(r.role.Replicas) {
+	if !r.role.RecordsDeletions {
 		return math.MaxInt64
 	}
 	return r.role.DeletedBelow

@@ -110,7 +110,7 @@ type Role struct {
 	// PlannedLeader has the ISR member to which the leader must hand over, or is empty (rule L8).
 	PlannedLeader []int32
 	// The records below DeletedBelow with leader epochs up to DeletedEpoch are deleted (rule L7).
-	// RecordsDeletions is set if the cluster level allows the leader to raise that offset.
+	// RecordsDeletions is set if the leader can and must raise that offset before it acknowledges a deletion.
 	DeletedBelow     int64
 	DeletedEpoch     int32
 	RecordsDeletions bool

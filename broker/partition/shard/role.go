@@ -19,7 +19,7 @@ func (m *Manager) role(img *metaimage.Image, topic string, p *metaimage.Partitio
 	}
 	r.PlannedLeader = p.PlannedLeader
 	r.DeletedBelow, r.DeletedEpoch = p.DeletedBelow, p.DeletedEpoch
-	r.RecordsDeletions = img.Level() >= clusterlevel.Version06
+	r.RecordsDeletions = img.Level() >= clusterlevel.Version06 && mayMissDeletion(img, p)
 	r.CopiesCompacted = slices.Contains(p.Adding, m.cfg.NodeID)
 	r.BrokerEpochs, r.Addable = make([]int64, len(p.Replicas)), make([]bool, len(p.Replicas))
 	for i, id := range p.Replicas {
@@ -37,8 +37,19 @@ func (m *Manager) role(img *metaimage.Image, topic string, p *metaimage.Partitio
 	return r
 }
 
-// applyBrokers reapplies the roles of replicas whose partitions are unchanged but whose brokers
-// have changed. A new cluster level affects all of them.
+// mayMissDeletion reports whether a copy of the partition may be outside the ISR. A stopped broker may still
+// have a replica that was removed, and keeps it if the partition is assigned to it again.
+func mayMissDeletion(img *metaimage.Image, p *metaimage.Partition) bool {
+	for _, b := range img.Brokers() {
+		if !b.Available() {
+			return true
+		}
+	}
+	return len(p.ISR) < len(p.Replicas)
+}
+
+// applyBrokers reapplies the roles of replicas whose partitions are unchanged, after a change of a
+// broker or of the cluster level.
 func (m *Manager) applyBrokers(img *metaimage.Image, d *metaimage.Delta) {
 	if len(d.Brokers) == 0 && !d.Features {
 		return
@@ -49,7 +60,7 @@ func (m *Manager) applyBrokers(img *metaimage.Image, d *metaimage.Delta) {
 	}
 	for _, h := range m.InOrder() {
 		p := img.Partition(h.ID)
-		if p == nil || given[h.ID] || (!d.Features && !slices.ContainsFunc(d.Brokers, p.HasReplica)) {
+		if p == nil || given[h.ID] {
 			continue
 		}
 		h.shard.in.Put(&roles{h: h, role: m.role(img, h.Topic, p)})

@@ -233,7 +233,7 @@ func (c *produceCall) readAll(req *server.Request) {
 func (c *produceCall) part(req *server.Request, topic *metaimage.Topic, records []byte, now int64) {
 	p := &c.parts[c.read]
 	hd := c.check(p, req, topic)
-	if hd == nil || !c.chargeOwner(p, req, topic.Name, len(records)) {
+	if hd == nil || c.failsWithDirectory(p, hd) || !c.chargeOwner(p, req, topic.Name, len(records)) {
 		return
 	}
 	settings := hd.Settings()

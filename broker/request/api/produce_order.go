@@ -3,6 +3,8 @@ package api
 import (
 	"time"
 
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/broker/request/validation"
 	"github.com/moldau/moldau/broker/storage/batch"
@@ -79,4 +81,14 @@ func (c *produceCall) inOrder(req *server.Request, id namedPartition, h *batch.H
 	delete(state.missed, id)
 	follows := next == batchID{h.ProducerID, h.ProducerEpoch, h.BaseSequence}
 	return !follows || c.h.cfg.Clock.Mono().Sub(state.missedAt) >= missedTTL
+}
+
+// failsWithDirectory rejects a batch of an old request for several partitions while its log directory is full.
+// Otherwise the batches that still fit would be stored, and KafkaJS would reuse their sequence numbers.
+func (c *produceCall) failsWithDirectory(p *producePart, hd *shard.Handle) bool {
+	if c.version >= overtakingVersion || len(c.parts) == 1 || !hd.Dir().Full() {
+		return false
+	}
+	p.code = kafka.ErrKafkaStorageError
+	return true
 }

@@ -2,7 +2,10 @@ package seglog
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"hash/crc32"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -46,6 +49,34 @@ func EncodeOffsets(entries []OffsetEntry) []byte {
 	return b
 }
 
+// checksumTopic names the last entry of a checkpoint with a checksum. No topic can have that name, so Kafka and
+// earlier versions ignore the entry.
+const checksumTopic = "moldau:checksum"
+
+// WithChecksum appends an entry that lets ParseOffsets detect the corruption of the others.
+func WithChecksum(entries []OffsetEntry) []OffsetEntry {
+	if len(entries) == 0 {
+		return nil
+	}
+	return append(slices.Clip(entries), checksumOf(entries))
+}
+
+func checksumOf(entries []OffsetEntry) OffsetEntry {
+	return OffsetEntry{Topic: checksumTopic, Offset: int64(crc32.ChecksumIEEE(EncodeOffsets(entries)))}
+}
+
+// withoutChecksum verifies and removes the entry of WithChecksum, if there is one.
+func withoutChecksum(entries []OffsetEntry) ([]OffsetEntry, error) {
+	last := len(entries) - 1
+	if last < 0 || entries[last].Topic != checksumTopic {
+		return entries, nil
+	}
+	if entries[last] != checksumOf(entries[:last]) {
+		return nil, errors.New("offset checkpoint: the checksum does not match")
+	}
+	return entries[:last], nil
+}
+
 // ParseOffsets decodes an offset checkpoint.
 func ParseOffsets(b []byte) ([]OffsetEntry, error) {
 	rows, count, err := checkpointRows(b)
@@ -77,7 +108,7 @@ func ParseOffsets(b []byte) ([]OffsetEntry, error) {
 	if len(rows) != 0 {
 		return nil, fmt.Errorf("offset checkpoint: %d bytes after the last of %d entries", len(rows), count)
 	}
-	return entries, nil
+	return withoutChecksum(entries)
 }
 
 // EncodeEpochs encodes a leader-epoch checkpoint.

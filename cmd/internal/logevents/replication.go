@@ -197,7 +197,8 @@ func replicationEvents() []Event {
 			Name:  "handover-postponed",
 			Level: "INFO",
 			Meaning: "A preferred leader election or a reassignment did not complete within two seconds, because the " +
-				"successor did not catch up or no controller responded. Writes resume, and the leader tries again.",
+				"successor did not catch up or no controller responded. Writes resume, and the leader tries again. " +
+				"Until a controller responds, `acks=1` also waits for the successor.",
 			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}, {"successor", "its broker ID"}, {Key: "backoff"}},
 			Action: "If the event repeats, run `moldau doctor` to check the successor and the controllers.",
 		},

@@ -14,13 +14,18 @@ import (
 
 // encodeCheckpoint encodes the first entry of each partition, because a repeated entry makes the whole file
 // invalid. CutUngranted opens a log before it is adopted, so a log can be both open and not adopted.
-func encodeCheckpoint(entries []seglog.OffsetEntry) []byte {
+func encodeCheckpoint(file string, entries []seglog.OffsetEntry) []byte {
 	seen := make(map[seglog.PartitionName]bool, len(entries))
-	return seglog.EncodeOffsets(slices.DeleteFunc(entries, func(e seglog.OffsetEntry) (repeated bool) {
+	entries = slices.DeleteFunc(entries, func(e seglog.OffsetEntry) (repeated bool) {
 		name := seglog.PartitionName{Topic: e.Topic, Partition: e.Partition}
 		repeated, seen[name] = seen[name], true
 		return repeated
-	}))
+	})
+	// No other file confirms these offsets. One that is too high exposes uncommitted records, or expires tombstones.
+	if file == seglog.HighWatermarkFile || file == seglog.CleanerFile {
+		entries = seglog.WithChecksum(entries)
+	}
+	return seglog.EncodeOffsets(entries)
 }
 
 // writeWatermarks rewrites the high watermark checkpoint. Recovery uses this file to find the

@@ -67,7 +67,8 @@ func (b *background) writeCleaned() error {
 			entries = append(entries, seglog.OffsetEntry{Topic: r.Topic, Partition: r.ID.Partition, Offset: end})
 		}
 	}
-	err := d.disk.ReplaceFile(d.cfg.Path, seglog.CleanerFile, seglog.EncodeOffsets(entries), durable.PromiseCleanFiles, durable.PromiseCleanFiles)
+	text := encodeCheckpoint(seglog.CleanerFile, entries)
+	err := d.disk.ReplaceFile(d.cfg.Path, seglog.CleanerFile, text, durable.PromiseCleanFiles, durable.PromiseCleanFiles)
 	if err != nil {
 		d.cleanedChanged.Store(true)
 	}

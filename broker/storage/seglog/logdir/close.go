@@ -227,7 +227,8 @@ func (b *background) writeOffsets(name string, offset func(*Partition) int64) er
 		entries = append(entries, seglog.OffsetEntry{Topic: p.topic, Partition: p.id.Partition, Offset: offset(p)})
 	}
 	// At a clean shutdown .kafka_cleanshutdown vouches for this file. Otherwise it is rebuildable.
-	err := b.d.disk.ReplaceFile(b.d.cfg.Path, name, encodeCheckpoint(entries), durable.PromiseCleanFiles, durable.PromiseCleanFiles)
+	text := encodeCheckpoint(name, entries)
+	err := b.d.disk.ReplaceFile(b.d.cfg.Path, name, text, durable.PromiseCleanFiles, durable.PromiseCleanFiles)
 	if err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}

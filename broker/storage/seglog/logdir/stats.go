@@ -121,6 +121,9 @@ func (d *Dir) SyncTimes() (turns uint64, total time.Duration) {
 // AppendedBytes returns Stats.AppendedBytes. It is cheaper than Stats.
 func (d *Dir) AppendedBytes() uint64 { return d.counters.appendedBytes.Load() }
 
+// Full reports whether a write has recently failed for lack of space.
+func (d *Dir) Full() bool { return d.space.full(d.cfg.Clock.Mono()) > 0 }
+
 // Stats returns a snapshot of the counters.
 func (d *Dir) Stats() Stats {
 	c := &d.counters
