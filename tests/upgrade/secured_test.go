@@ -56,6 +56,7 @@ func TestSecuredClusterUpgrades(t *testing.T) {
 		c.check("the second upgrade")
 
 		c.expect("cluster finalize", finalized)
+		c.handOver(current)
 		c.check("the finalization")
 
 		c.stopNode(3)

@@ -33,7 +33,7 @@ func TestCorruptOffsetsAreIgnored(t *testing.T) {
 		n, states := reopen(t, w)
 		committed, cleaned := states[l.id].HighWatermark, n.logs[0].p.CleanedOffset()
 		if committed != want || cleaned != want {
-			t.Errorf("%q: the log is committed up to %d and cleaned up to %d, want %d", stored, committed, cleaned, want)
+			t.Errorf("%q: committed up to %d and cleaned up to %d, want %d", stored, committed, cleaned, want)
 		}
 	}
 }

@@ -68,7 +68,8 @@ func (b *background) writeCleaned() error {
 		}
 	}
 	text := encodeCheckpoint(seglog.CleanerFile, entries)
-	err := d.disk.ReplaceFile(d.cfg.Path, seglog.CleanerFile, text, durable.PromiseCleanFiles, durable.PromiseCleanFiles)
+	err := d.disk.ReplaceFile(d.cfg.Path, seglog.CleanerFile, text,
+		durable.PromiseCleanFiles, durable.PromiseCleanFiles)
 	if err != nil {
 		d.cleanedChanged.Store(true)
 	}
