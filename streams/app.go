@@ -29,7 +29,8 @@ type App struct {
 	fingerprint   string       // digest of the input topics and the stores
 	writes        string       // digest of the output topics
 	layouts       map[string]string
-	revision      int // see revision06
+	routedBy      map[string]int32 // the topics that existed when the routes were chosen
+	revision      int              // see revision06
 	shape         atomic.Pointer[shape]
 	paused        atomic.Bool
 	pacer         atomic.Pointer[pacer] // of the current session

@@ -36,6 +36,7 @@ type Builder struct {
 	segmented       bool            // Watermarks.Segmented
 	joinGraceMs     int64           // Watermarks.JoinGrace
 	origins         bool            // see KeepOrigins
+	keepPartitions  bool            // see KeepPartitions
 	current         **engine.Task   // see Current
 }
 
@@ -66,7 +67,9 @@ type node struct {
 	// colocated is an operator that runs in the same sub-topology, although its records reach this
 	// operator only through a topic.
 	colocated *node
-	watched   bool // its port tracks the record in flight (see diamond.go)
+	watched   bool        // its port tracks the record in flight (see diamond.go)
+	keyCodec  any         // of an input topic
+	keyed     *keyedInput // see route.go
 }
 
 func (n *node) String() string { return n.op + " at " + n.where }
@@ -172,10 +175,10 @@ func requireCodec[T any](b *Builder, n *node, what string, codec Codec[T]) Codec
 	switch t := reflect.TypeFor[T](); {
 	case codec != nil && (n.op == "To" || n.op == "ToEach"):
 		return externalCodec(codec)
-	case codec != nil && what != "keys": // the bytes of a key determine its partition
-		return internalCodec(b, codec)
+	case codec != nil && what == "keys":
+		return internalKeyCodec(b, codec)
 	case codec != nil:
-		return externalCodec(codec)
+		return internalCodec(b, codec)
 	case t.Kind() == reflect.Func:
 		b.fail(n, "its %s are functions, such as the steps of a co-group, and cannot be stored or written: aggregate them with Steps, or apply each one to an empty aggregate with MapValues", what)
 	default:
@@ -226,6 +229,7 @@ func (b *Builder) Build() (*Topology, error) {
 			info.From = append(info.From, fmt.Sprintf("%s-%d", p.op, p.id))
 		}
 		if n.source != nil {
+			n.source.ID = n.id
 			n.source.Retimed = n.source.Retimed || b.retimed(n)
 			sub.Sources = append(sub.Sources, n.source)
 			info.Topic = n.source.Topic
@@ -240,6 +244,7 @@ func (b *Builder) Build() (*Topology, error) {
 			}
 		}
 	}
+	plan.Router = newRouter(b, plan)
 	return &Topology{plan}, nil
 }
 

@@ -99,8 +99,8 @@ type Config struct {
 	// SkipTopologyCheck neither stores the topology nor compares it with the stored one. It is for a program that
 	// checks the changes of its topologies itself.
 	SkipTopologyCheck bool
-	// OnDeleted is called when a task continues after records that were deleted before it read them. The
-	// application also logs and counts them.
+	// OnDeleted lets a task continue after records that were deleted before it read them. The application then also
+	// logs and counts them. If OnDeleted is nil, Run returns an error that wraps a Deleted.
 	OnDeleted func(Deleted)
 	// Threads is the number of goroutines that run tasks (num.stream.threads). It applies only if Copy is
 	// set. Copy builds the same topology again, and is called at most once for each further goroutine.

@@ -20,26 +20,39 @@ func (d Deleted) Error() string {
 	return fmt.Sprintf("the offsets %d to %d of %s-%d were deleted before they were read: increase the retention of the topic", d.From, d.To-1, d.Topic, d.Partition)
 }
 
+// stop returns the error of a run that has no OnDeleted.
+func (d Deleted) stop() error {
+	return permanent{fmt.Errorf("%w, and set OnDeleted to continue without these records", d)}
+}
+
 // noteDeleted reports the offsets that the client skipped to reach the start of the log. The task must
 // not have received the records of f yet.
-func (s *session) noteDeleted(t *engine.Task, f kgo.FetchTopicPartition) {
+func (s *session) noteDeleted(t *engine.Task, f kgo.FetchTopicPartition) error {
 	d := Deleted{f.Topic, f.Partition, t.Unread(f.Topic), min(f.LogStartOffset, f.Records[0].Offset)}
 	if d.From < 0 || d.To <= d.From {
-		return
+		return nil
+	}
+	if s.a.cfg.OnDeleted == nil {
+		return d.stop()
 	}
 	t.Stats.Deleted += d.To - d.From
 	s.a.cfg.Logger.Warn("records were deleted before they were read and are not in the results", "topic", d.Topic, "partition", d.Partition, "offset", d.From, "count", d.To-d.From)
-	if s.a.cfg.OnDeleted != nil {
-		s.a.cfg.OnDeleted(d)
-	}
+	s.a.cfg.OnDeleted(d)
+	return nil
 }
 
 // noteDeleted reports the unread offsets of a feed that precede the start of its log.
-func (x *transient) noteDeleted(f *feed, start int64) {
+func (x *transient) noteDeleted(f *feed, start int64) error {
 	if x.cfg.ToEnd {
 		start = min(start, f.end)
 	}
-	if start > f.next && x.cfg.OnDeleted != nil {
-		x.cfg.OnDeleted(Deleted{f.topic, f.partition, f.next, start})
+	d := Deleted{f.topic, f.partition, f.next, start}
+	switch {
+	case d.To <= d.From:
+	case x.cfg.OnDeleted == nil:
+		return d.stop()
+	default:
+		x.cfg.OnDeleted(d)
 	}
+	return nil
 }

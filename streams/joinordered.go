@@ -207,10 +207,7 @@ func (x *orderedLookup) holdRecords(b *Builder, n *node, waiting string) {
 	task := x.task
 	x.waiting = &waitingEntries{task.Store(waiting), x.keyOf}
 	if b.segmented {
-		sequence := task.Clock(waiting + "-segment")
-		segmented := &waitingSegments{segments: newSegments(task, task.Store(waiting), waitingSpanMs, sequence)}
-		task.AddCache(segmented)
-		x.waiting = segmented
+		x.waiting = newWaitingSegments(task, waiting)
 	}
 	x.releasing = task.NewJob(n.id, waiting, x.release)
 	x.clock = b.clock(task, n, waiting, func(before int64) { x.releasing.Start(before, *x.clock) }).now

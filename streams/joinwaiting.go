@@ -70,6 +70,12 @@ type waitingSegments struct {
 	due    []dueRecord
 }
 
+func newWaitingSegments(task *engine.Task, store string) *waitingSegments {
+	w := &waitingSegments{segments: newSegments(task, task.Store(store), waitingSpanMs, task.Clock(store+"-segment"))}
+	task.AddCache(w)
+	return w
+}
+
 type dueRecord struct {
 	time      int64
 	key, rest []byte // rest has the headers and the value

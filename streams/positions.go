@@ -42,36 +42,62 @@ func (a *App) awaitStable(ctx context.Context, cl *kgo.Client, added map[string]
 	}
 }
 
-// positions returns the group's committed offsets, once they are stable, and the end offsets of the
+// positions returns the group's committed offsets, once they are stable, and the start and end offsets of the
 // inputs.
-func (s *session) positions(ctx context.Context, inputs []engine.Offset) (committed, ends []engine.Offset, err error) {
+func (s *session) positions(ctx context.Context, inputs []engine.Offset) (
+	committed []engine.Offset, starts kadm.ListedOffsets, ends []engine.Offset, err error,
+) {
 	var topics []string
 	for _, in := range inputs {
 		topics = append(topics, in.Topic)
 	}
 	var wg sync.WaitGroup
 	var listed kadm.ListedOffsets
-	var failed error
+	var failed, startsErr error
+	var first kadm.ListedOffsets
+	wg.Go(func() { first, startsErr = kadm.NewClient(s.cl).ListStartOffsets(ctx, topics...) })
 	wg.Go(func() { listed, failed = kadm.NewClient(s.cl).ListCommittedOffsets(ctx, topics...) })
 	defer wg.Wait()
 	for unstable := true; unstable; {
-		if committed, unstable, err = s.a.committed(ctx, s.cl, inputs); err == nil && unstable {
+		committed, unstable, err = s.a.groupOffsets(ctx, s.cl, inputs, true)
+		if err == nil && unstable {
 			err = sleep.For(ctx, unstablePause)
 		}
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, nil, err
 		}
 	}
 	wg.Wait()
+	failed = cmp.Or(failed, startsErr)
 	if failed != nil {
-		return nil, nil, fmt.Errorf("cannot list the end offsets of the task's inputs: %w", failed)
+		return nil, nil, nil, fmt.Errorf("cannot list the offsets of the task's inputs: %w", failed)
 	}
 	for _, in := range inputs {
 		if o, ok := listed.Lookup(in.Topic, in.Partition); ok && o.Err == nil {
 			ends = append(ends, engine.Offset{Topic: in.Topic, Partition: in.Partition, Next: o.Offset})
 		}
 	}
-	return committed, ends, nil
+	return committed, first, ends, nil
+}
+
+// anchor sets the offsets that are not committed to where the task starts. The next commit includes them, so that a
+// later run notices deleted records in every partition. anchor returns an error for records that are already deleted.
+func (a *App) anchor(offsets []engine.Offset, starts kadm.ListedOffsets) error {
+	for i := range offsets {
+		o := &offsets[i]
+		if o.Next < 0 {
+			o.Next = cmp.Or(a.start(o.Topic, o.Partition), o.Next)
+		}
+		start, listed := starts.Lookup(o.Topic, o.Partition)
+		switch {
+		case !listed || start.Err != nil:
+		case o.Next < 0:
+			o.Next = start.Offset
+		case o.Next < start.Offset && a.cfg.OnDeleted == nil:
+			return Deleted{o.Topic, o.Partition, o.Next, start.Offset}.stop()
+		}
+	}
+	return nil
 }
 
 // committed fetches the group's committed offsets once, and reports whether a transaction may still
@@ -82,6 +108,19 @@ func (a *App) committed(ctx context.Context, cl *kgo.Client, inputs []engine.Off
 
 // fetchOffsets is like committed. Unless stable is set, it ignores open transactions.
 func (a *App) fetchOffsets(ctx context.Context, cl *kgo.Client, inputs []engine.Offset, stable bool) (committed []engine.Offset, unstable bool, err error) {
+	committed, unstable, err = a.groupOffsets(ctx, cl, inputs, stable)
+	for i, o := range committed {
+		if o.Next < 0 {
+			committed[i].Next = cmp.Or(a.start(o.Topic, o.Partition), o.Next)
+		}
+	}
+	return committed, unstable, err
+}
+
+// groupOffsets is fetchOffsets without Config.Start.
+func (a *App) groupOffsets(ctx context.Context, cl *kgo.Client, inputs []engine.Offset, stable bool) (
+	committed []engine.Offset, unstable bool, err error,
+) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group, req.RequireStable = a.plan().App, stable
 	g := kmsg.NewOffsetFetchRequestGroup()
@@ -106,9 +145,6 @@ func (a *App) fetchOffsets(ctx context.Context, cl *kgo.Client, inputs []engine.
 			err = fmt.Errorf("cannot fetch the committed offsets of the task's inputs: %w", kerr.ErrorForCode(code))
 		}
 		o := engine.Offset{Topic: topic, Partition: p, Next: at}
-		if at < 0 && code == 0 {
-			o.Next = cmp.Or(a.start(topic, p), at)
-		}
 		if meta != nil {
 			o.Metadata = *meta
 		}
@@ -131,7 +167,7 @@ func (a *App) fetchOffsets(ctx context.Context, cl *kgo.Client, inputs []engine.
 
 // start returns the offset at which to read a partition without a committed offset, or 0.
 func (a *App) start(topic string, partition int32) int64 {
-	if a.cfg.Start == nil {
+	if a.cfg.Start == nil || a.plan().IsInternal(topic) {
 		return 0
 	}
 	return max(0, a.cfg.Start(topic, partition))

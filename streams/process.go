@@ -28,6 +28,11 @@ type StateStore interface {
 
 func (s Store[K, V]) storeName() string { return s.name }
 
+// whole returns the store with codecs that keep every field.
+func (s Store[K, V]) whole(b *Builder) Store[K, V] {
+	return Store[K, V]{s.name, internalKeyCodec(b, s.key), internalCodec(b, s.value)}
+}
+
 // declare attaches the store to an operator. Process operators that name the same store share it.
 func (s Store[K, V]) declare(b *Builder, n *node) {
 	other := b.stores[s.name]
@@ -37,6 +42,7 @@ func (s Store[K, V]) declare(b *Builder, n *node) {
 	case other == nil:
 		b.store(n, s.name, engine.KeyValue, 0)
 		b.own[s.name] = true
+		s = s.whole(b)
 		makeQueryable(b, s.name, s.key, s.key, s.value)
 	case !b.own[s.name]:
 		b.fail(n, "the store %q is already declared at %s by a built-in operator: rename your store, and use JoinTable to read a table", s.name, other.Where)
@@ -50,6 +56,7 @@ func (s Store[K, V]) declare(b *Builder, n *node) {
 // Context lets a Process function forward records, schedule punctuations and open stores. It
 // corresponds to ProcessorContext in Kafka Streams. Each Context belongs to one task.
 type Context[K, V any] struct {
+	b       *Builder
 	task    *engine.Task
 	out     func(rec[K, V])
 	nokey   func(K) bool
@@ -148,6 +155,7 @@ func Process[K, V, K2, V2 any](s Stream[K, V], name string, make func(*Context[K
 	s.b.useTime(n, 0, 0)
 	then(s.p, p, func(task *engine.Task, out func(rec[K2, V2])) func(rec[K, V]) {
 		c := &Context[K2, V2]{task: task, out: out, nokey: nullable[K2](), null: nullable[V2](), stores: stores, clock: &task.StreamTime}
+		c.b = s.b
 		clock := eventClock{now: c.clock}
 		if retimed || s.b.idleMs > 0 { // the task's stream time uses only the producers' timestamps
 			clock = s.b.clock(task, n, name+"@time", func(int64) {})
@@ -183,6 +191,7 @@ func Open[K, V, K2, V2 any](c *Context[K2, V2], s Store[K, V]) State[K, V] {
 	if !declared {
 		panic("the store " + s.name + " was not passed to Process: add it after the function argument")
 	}
+	s = s.whole(c.b)
 	return State[K, V]{
 		store: typedStore[K, V]{t: c.task, s: c.task.Store(s.name), key: func(k K) []byte { return encode(c.task, s.key, k) }, value: s.value, mutable: mutable[V]()},
 		key:   s.key, value: s.value, now: func() int64 { return c.at },

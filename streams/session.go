@@ -51,38 +51,40 @@ var errAborted = errors.New("the transaction was aborted because of a rebalance"
 // session is one membership in the group. Any error ends the session, and the next session starts
 // from the last commit.
 type session struct {
-	a          *App
-	made       chan struct{} // closed once cl is set; the group may assign tasks earlier
-	cl         *kgo.Client
-	txn        *kgo.GroupTransactSession // nil in at-least-once mode
-	ready      chan ready
-	wg         sync.WaitGroup
-	inTxn      bool
-	worked     bool        // there is work to commit
-	shrunk     atomic.Bool // partitions were revoked since the last transaction
-	grown      atomic.Bool // there are new topics or partitions to read
-	lastCommit time.Time
-	bisection  bisection
-	late       bool // work remains because a commit was due, or because a task has spent its allowance
-	memory     *workMemory
-	queues     queues
-	fetches    *fetchSizer
-	gaps       gaps
-	caughtUpAt map[*engine.Sub]*atomic.Int64 // see caughtUp
-	purged     time.Time
-	warned     time.Time       // time of the last warning about late records
-	fresh      map[string]bool // tasks that have not committed on this instance yet
-	pacer      pacer
-	topics     []string // the inputs
-	paused     bool     // see applyPause
-	merger     merger
-	starting   map[string][]int32              // partitions of running tasks that are still paused; see fetchStarted
-	startedAt  time.Time                       // when the first of those tasks started
-	progress   atomic.Pointer[engine.Progress] // see track
-	results    outbox
-	changes    outbox        // for changelogs
-	recycles   bool          // see mayRecycle
-	didCommit  chan struct{} // wakes track
+	a            *App
+	made         chan struct{} // closed once cl is set; the group may assign tasks earlier
+	cl           *kgo.Client
+	txn          *kgo.GroupTransactSession // nil in at-least-once mode
+	ready        chan ready
+	wg           sync.WaitGroup
+	inTxn        bool
+	worked       bool        // there is work to commit
+	shrunk       atomic.Bool // partitions were revoked since the last transaction
+	grown        atomic.Bool // there are new topics or partitions to read
+	lastCommit   time.Time
+	bisection    bisection
+	late         bool // work remains because a commit was due, or because a task has spent its allowance
+	memory       *workMemory
+	queues       queues
+	fetches      *fetchSizer
+	gaps         gaps
+	caughtUpAt   map[*engine.Sub]*atomic.Int64 // see caughtUp
+	purged       time.Time
+	warned       time.Time       // time of the last warning about late records
+	fresh        map[string]bool // tasks that have not committed on this instance yet
+	unanchored   map[string]bool // tasks that have started without committed offsets, until their first turn
+	offsetsCheck offsetsCheck
+	pacer        pacer
+	topics       []string // the inputs
+	paused       bool     // see applyPause
+	merger       merger
+	starting     map[string][]int32              // partitions of running tasks that are still paused; see fetchStarted
+	startedAt    time.Time                       // when the first of those tasks started
+	progress     atomic.Pointer[engine.Progress] // see track
+	results      outbox
+	changes      outbox        // for changelogs
+	recycles     bool          // see mayRecycle
+	didCommit    chan struct{} // wakes track
 	// ending is held during a commit. A rebalance need not wait for a slow commit, but the tasks
 	// stay open until the commit finishes.
 	ending sync.Mutex
@@ -109,6 +111,7 @@ func (a *App) session(ctx context.Context) error {
 		}
 	}
 	s := &session{a: a, made: make(chan struct{}), ready: make(chan ready, len(a.taskNames(false))), ends: map[string]map[int32]int64{}, fresh: map[string]bool{}, caughtUpAt: map[*engine.Sub]*atomic.Int64{}}
+	s.unanchored, s.offsetsCheck.turn = map[string]bool{}, make(chan struct{}, 1)
 	s.topics, s.didCommit = topics, make(chan struct{}, 1)
 	s.results.done, s.changes.done = s.written, s.logged
 	s.memory, s.fetches = openWorkMemory(a.cfg.Memory), newFetchSizer(a.cfg.Memory)

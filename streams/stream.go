@@ -30,7 +30,7 @@ func From[K, V any](b *Builder, topic string, key Codec[K], value Codec[V]) Stre
 	if key == nil || value == nil {
 		b.fail(n, "it needs codecs for keys and values")
 	}
-	b.topics[topic] = n.where
+	b.topics[topic], n.keyCodec = n.where, key
 	return source(b, n, &engine.Source{Topic: topic}, key, value)
 }
 
@@ -405,6 +405,7 @@ func (b *Builder) KeepOrigins() *Builder {
 // partitioned returns the stream partitioned by key. It adds a repartition topic if necessary.
 func (s Stream[K, V]) partitioned(op, name string, nokeys bool) Stream[K, V] {
 	if !s.rekeyed {
+		s.requirePlacement(op)
 		return s
 	}
 	return s.repartition(op, name, 0, nokeys)

@@ -22,6 +22,7 @@ type task struct {
 	offsets []engine.Offset  // as of the last commit
 	ends    map[string]int64 // end offsets of the inputs, from the last fetch
 	flows   map[string]flow  // by input; see throttle
+	isNew   bool             // it had no committed offsets when it was opened
 	lost    bool             // the group may have reassigned the task since it was assigned here
 }
 
@@ -116,7 +117,17 @@ func (s *session) open(ctx context.Context, t *task) (*engine.Task, []engine.Off
 	if err := t.replica.open(); err != nil {
 		return nil, nil, permanent{err}
 	}
-	offsets, ends, err := s.positions(ctx, s.a.inputsOf(t.name))
+	offsets, starts, ends, err := s.positions(ctx, s.a.inputsOf(t.name))
+	if err != nil {
+		return nil, nil, err
+	}
+	t.isNew = !anyCommitted(offsets)
+	if t.isNew {
+		err = s.checkOffsets(ctx)
+	}
+	if err == nil {
+		err = s.a.anchor(offsets, starts)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -240,7 +251,7 @@ func (s *session) admit(ctx context.Context) error {
 			ours := s.a.tasks[r.t.name] == r.t
 			if ours && r.err == nil {
 				r.t.engine, r.t.offsets, r.t.stats = r.task, r.offsets, r.task.Stats
-				s.fresh[r.t.name] = true
+				s.fresh[r.t.name], s.unanchored[r.t.name] = true, r.t.isNew
 			}
 			s.a.mu.Unlock()
 			switch {

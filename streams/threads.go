@@ -63,10 +63,14 @@ func (a *App) copyFor(thread int) (*engine.Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot copy the topology: %w", err)
 	}
-	if t == nil || fingerprint(t.plan) != a.fingerprint {
+	var routed *engine.Plan
+	if t != nil {
+		routed, err = t.plan.Routed(a.routedBy)
+	}
+	if t == nil || err != nil || fingerprint(routed) != a.fingerprint {
 		return nil, errors.New("the function Config.Copy returned another topology")
 	}
-	plan := *t.plan
+	plan := *routed
 	plan.DeadLetters = a.built.DeadLetters
 	a.threads.copies[thread] = &plan
 	return &plan, nil

@@ -31,6 +31,10 @@ func (a *App) prepare(ctx context.Context, cl *kgo.Client, check func(context.Co
 	if err != nil {
 		return err
 	}
+	err = a.addRoutes(ctx, cl, given)
+	if err != nil {
+		return err
+	}
 	plan := new(*a.built.Matched(given))
 	counts, err := plan.Resumed(given)
 	if err != nil {

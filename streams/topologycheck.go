@@ -110,6 +110,9 @@ func (c *comparison) compareStore(topic string, was storedTopic) {
 	case !used && was.Waiting && !was.Abandoned && c.a.built.IdleMs == 0:
 		c.differ("the store %s can have records that wait for a watermark, but this version has no watermarks "+
 			"(keep the watermarks, or delete the topic %s with those records)", was.Store, topic)
+	case !used && was.Layout == holdLayout:
+		c.differ("the store %s can have input records that are not processed yet, but this version does not read them "+
+			"(undo that change, or delete the topic %s with those records)", was.Store, topic)
 	case !used:
 	case now.Layout != was.Layout:
 		c.differ("the store %s holds %q, but this version needs %q "+
@@ -179,10 +182,7 @@ func (c *comparison) unread(ctx context.Context, topic string) (bool, error) {
 	}
 	for p := range sortedKeys(ends[topic]) {
 		from, end := max(committed[topic][p].At, starts[topic][p].Offset), ends[topic][p].Offset
-		if from >= end {
-			continue
-		}
-		found, err := c.hasRecord(ctx, topic, p, from, end)
+		found, err := c.a.hasRecord(ctx, topic, p, from, end)
 		if found || err != nil {
 			return found, err
 		}
@@ -191,9 +191,12 @@ func (c *comparison) unread(ctx context.Context, topic string) (bool, error) {
 }
 
 // hasRecord reports whether a range of offsets has more than transaction markers and aborted records.
-func (c *comparison) hasRecord(ctx context.Context, topic string, partition int32, from, end int64) (bool, error) {
+func (a *App) hasRecord(ctx context.Context, topic string, partition int32, from, end int64) (bool, error) {
+	if from >= end {
+		return false, nil
+	}
 	start := map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().At(from)}}
-	cl, err := c.a.newClient(
+	cl, err := a.newClient(
 		kgo.ConsumePartitions(start), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
 	if err != nil {
 		return false, err

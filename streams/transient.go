@@ -157,7 +157,11 @@ func (x *transient) open(ctx context.Context, built *engine.Plan) error {
 			offsets = append(offsets, engine.Offset{Topic: topic, Partition: p, Next: f.next})
 		}
 	}
-	plan := *built
+	routed, err := built.Routed(given)
+	if err != nil {
+		return err
+	}
+	plan := *routed
 	plan.OnFailure, plan.OnLate, plan.DeadLetters = x.cfg.OnFailure, x.cfg.OnLate, defaultDeadLetters(plan.App)
 	plan.FutureMs = futureMs(x.cfg.FutureMax)
 	if x.tasks, err = openLocalTasks(&plan, given, offsets, x.cfg.Emit); err != nil {
@@ -195,8 +199,10 @@ func (x *transient) poll(ctx context.Context) error {
 			err = fmt.Errorf("read %s-%d: %w", p.Topic, p.Partition, p.Err)
 		case len(p.Records) > 0:
 			f := x.feeds[p.Topic][p.Partition]
-			x.noteDeleted(f, min(p.LogStartOffset, p.Records[0].Offset))
-			err = x.add(f, p.Records)
+			err = x.noteDeleted(f, min(p.LogStartOffset, p.Records[0].Offset))
+			if err == nil {
+				err = x.add(f, p.Records)
+			}
 		}
 	})
 	if err == nil {
@@ -207,7 +213,11 @@ func (x *transient) poll(ctx context.Context) error {
 	}
 	caughtUp := int64(0)
 	if fetches.NumRecords() == 0 {
-		if x.skipGaps(ctx); !x.unread() && !slices.ContainsFunc(x.tasks.all, func(t *engine.Task) bool { return t.Queued() > 0 }) {
+		err = x.skipGaps(ctx)
+		if err != nil {
+			return err
+		}
+		if !x.unread() && !slices.ContainsFunc(x.tasks.all, func(t *engine.Task) bool { return t.Queued() > 0 }) {
 			caughtUp = began.UnixMilli()
 		}
 	}
@@ -255,7 +265,7 @@ func (f *feed) pass(to int64) {
 }
 
 // skipGaps advances the partitions whose last records were removed by retention or compaction.
-func (x *transient) skipGaps(ctx context.Context) {
+func (x *transient) skipGaps(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, gapTimeout)
 	defer cancel()
 	for _, f := range x.all {
@@ -269,10 +279,14 @@ func (x *transient) skipGaps(ctx context.Context) {
 		starts, _ := kadm.NewClient(x.cl).ListStartOffsets(ctx, f.topic) // likewise
 		start, ok := starts.Lookup(f.topic, f.partition)
 		if ok && start.Err == nil {
-			x.noteDeleted(f, min(start.Offset, to))
+			err := x.noteDeleted(f, min(start.Offset, to))
+			if err != nil {
+				return err
+			}
 			f.pass(min(to, f.end))
 		}
 	}
+	return nil
 }
 
 // fit keeps the run within its budget.

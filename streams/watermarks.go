@@ -125,9 +125,6 @@ func (b *Builder) planWatermarks() {
 	}
 	flow := dependencies{}
 	for _, n := range b.nodes {
-		if n.source != nil {
-			n.source.ID = n.id
-		}
 		for _, reader := range b.nodes {
 			if reader.source != nil && reader.source.Internal && reader.source.Topic == n.sink {
 				reader.source.Feeds = flow.output(n)

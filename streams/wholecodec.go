@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 
@@ -8,8 +9,8 @@ import (
 )
 
 // PartialCodec is an optional interface of a Codec whose format may lack fields of T, such as an Avro schema. Stores
-// and repartition topics use such a codec only for the values that it holds completely. For other values, they use the
-// codec of Use, or else JSON. No encoding of a PartialCodec may start with the byte 0xff.
+// and repartition topics use such a codec only for the keys and values that it holds completely. For others, they use
+// the codec of Use, or else JSON. No encoding of a PartialCodec may start with the byte 0xff.
 type PartialCodec[T any] interface {
 	Codec[T]
 	// Holds reports whether Encode writes every exported field of v.
@@ -23,6 +24,7 @@ const fallbackMark = 0xff
 type wholeCodec[T any] struct {
 	partial  PartialCodec[T]
 	fallback func() (Codec[T], error)
+	isKey    bool
 }
 
 // internalCodec returns the codec that keeps every field of the values in a store or a repartition topic.
@@ -33,7 +35,7 @@ func internalCodec[T any](b *Builder, codec Codec[T]) Codec[T] {
 	}
 	t := reflect.TypeFor[T]()
 	omitted := fields.Omitted(t, "json")
-	return wholeCodec[T]{partial, func() (Codec[T], error) { // Use may be called after the operator
+	return wholeCodec[T]{partial: partial, fallback: func() (Codec[T], error) { // Use may be called later
 		used := codecFor[T](b)
 		if _, partial := used.(PartialCodec[T]); used != nil && !partial {
 			return used, nil
@@ -46,12 +48,30 @@ func internalCodec[T any](b *Builder, codec Codec[T]) Codec[T] {
 	}}
 }
 
+// internalKeyCodec is internalCodec for keys. The bytes of a key determine its partition and find its state, so a key
+// keeps the partial format unless that would change this particular key.
+func internalKeyCodec[T any](b *Builder, codec Codec[T]) Codec[T] {
+	whole, ok := internalCodec(b, codec).(wholeCodec[T])
+	if !ok {
+		return codec
+	}
+	whole.isKey = true
+	return whole
+}
+
 // externalCodec is the inverse of internalCodec.
 func externalCodec[T any](codec Codec[T]) Codec[T] {
-	if whole, ok := codec.(wholeCodec[T]); ok {
-		return whole.partial
+	if internal, ok := codec.(interface{ external() any }); ok {
+		return internal.external().(Codec[T])
 	}
 	return codec
+}
+
+func (c wholeCodec[T]) external() any { return c.partial }
+
+func (c windowedCodec[K]) external() any {
+	c.key = externalCodec(c.key)
+	return c
 }
 
 func (c wholeCodec[T]) Encode(v T) ([]byte, error) {
@@ -67,7 +87,30 @@ func (c wholeCodec[T]) Encode(v T) ([]byte, error) {
 		return nil, err
 	}
 	b, err := fallback.Encode(v)
+	if c.isKey && err == nil {
+		partial, err := c.unchanged(v, fallback, b)
+		if partial != nil || err != nil {
+			return partial, err
+		}
+	}
 	return append([]byte{fallbackMark}, b...), err
+}
+
+// unchanged returns the partial encoding of v if it loses nothing, or else nil. whole is the encoding by fallback.
+func (c wholeCodec[T]) unchanged(v T, fallback Codec[T], whole []byte) ([]byte, error) {
+	partial, err := c.partial.Encode(v)
+	if err != nil {
+		return nil, err
+	}
+	decoded, err := c.partial.Decode(partial)
+	if err != nil {
+		return nil, err
+	}
+	rest, err := fallback.Encode(decoded)
+	if err != nil || !bytes.Equal(rest, whole) {
+		return nil, err
+	}
+	return partial, nil
 }
 
 func (c wholeCodec[T]) Decode(b []byte) (v T, err error) {

@@ -27,7 +27,7 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 			err = fmt.Errorf("records of %s-%d arrived before their task was open", f.Topic, f.Partition)
 			return
 		}
-		s.noteDeleted(t, f)
+		err = s.noteDeleted(t, f)
 		t.Expect(f.Topic, f.LastStableOffset)
 		for i := 0; i < len(f.Records) && err == nil; i++ {
 			err = t.Add(message(f.Records[i]))
@@ -73,7 +73,10 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 		}
 		s.late = s.late || turns[i].late
 		out := t.Output()
-		if n+len(out)+t.Dirty() == 0 && !t.Pending() {
+		// Without transactions, state is written before offsets. A crash in between must not look like lost offsets.
+		first := s.txn == nil && s.unanchored[t.String()]
+		delete(s.unanchored, t.String())
+		if n+len(out)+t.Dirty() == 0 && !t.Pending() && !first {
 			continue
 		}
 		if !s.worked {

@@ -119,3 +119,34 @@ func TestInternalStateKeepsEveryField(t *testing.T) {
 		t.Errorf("a type that fits its schema is written as %q", internal[0].Value)
 	}
 }
+
+func TestInternalStateKeepsEveryFieldOfAKey(t *testing.T) {
+	b := streams.New("app")
+	codec := registered.Key[scored](subject(t, record("Order", product)), "orders")
+	in := streams.From(b, "scores", streams.String{}, streams.Int64{})
+	keyed := streams.SelectKey(in, func(k string, score int64) scored { return scored{k, score} })
+	keyed.With(codec, streams.Int64{}).Group().Count("counts").To("out")
+	topology, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := streamstest.New(t, topology)
+	for _, score := range []int64{0, 1, 2, 1} {
+		streamstest.Input(d, "scores", streams.String{}, streams.Int64{}).Send("tea", score, time.UnixMilli(1))
+	}
+	const tea = "\x00\x00\x00\x00\x01\x06tea"
+	var counts []int64
+	for _, r := range streamstest.Output(d, "out", streams.String{}, streams.Int64{}).Read() {
+		counts = append(counts, r.Value)
+		if r.Key != tea {
+			t.Errorf("the output has the key %q", r.Key)
+		}
+	}
+	if fmt.Sprint(counts) != "[1 1 1 2]" {
+		t.Errorf("the counts are %d", counts)
+	}
+	internal := streamstest.Output(d, "app-counts-repartition", streams.String{}, streams.String{}).Read()
+	if internal[0].Key != tea { // the state of version 0.5.0 has these bytes
+		t.Errorf("a key that its schema holds is written as %q", internal[0].Key)
+	}
+}

@@ -26,6 +26,7 @@ type Driver struct {
 	partitions  int32
 	topics      []string
 	sizes       map[string]int32 // set by PartitionsOf
+	given       map[string]int32 // the partition counts of the topics that exist at the start
 	plant       bug
 	tracker     *engine.Tracker
 	paused      bool
@@ -95,7 +96,8 @@ func New(t testing.TB, topology *streams.Topology, options ...Option) *Driver {
 		given[topic] = d.partitions
 	}
 	maps.Copy(given, d.sizes)
-	plan := *d.plan.Matched(given)
+	d.given = given
+	plan := *d.routed(d.plan).Matched(given)
 	plan.Retries = retriesMax
 	d.plan = &plan
 	counts, err := d.plan.Partitions(given)
@@ -116,6 +118,16 @@ func New(t testing.TB, topology *streams.Topology, options ...Option) *Driver {
 		}
 	}
 	return d
+}
+
+// routed returns a plan with the repartition topics that an application adds for its inputs.
+func (d *Driver) routed(declared *engine.Plan) *engine.Plan {
+	d.t.Helper()
+	plan, err := declared.Routed(d.given)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return plan
 }
 
 // Advance advances the wall clock. It does not affect stream time, except that partitions can become
@@ -175,11 +187,12 @@ func (d *Driver) Restart() {
 func (d *Driver) Replace(topology *streams.Topology) {
 	d.t.Helper()
 	d.Restart()
-	plan := *d.plan
-	if plan.Subs = topology.Plan().Subs; len(plan.Subs) != len(d.plan.Subs) {
+	plan, next := *d.plan, d.routed(topology.Plan())
+	plan.Subs = next.Subs
+	if len(plan.Subs) != len(d.plan.Subs) {
 		d.t.Fatalf("the new topology has %d sub-topologies instead of %d", len(plan.Subs), len(d.plan.Subs))
 	}
-	plan.IdleMs, plan.Current = topology.Plan().IdleMs, topology.Plan().Current
+	plan.IdleMs, plan.Current = next.IdleMs, next.Current
 	d.plan, d.tracker = &plan, engine.NewTracker(&plan, plan.IdleMs)
 	for _, w := range d.workers {
 		w.sub = plan.Subs[w.sub.ID]

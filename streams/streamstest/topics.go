@@ -9,18 +9,19 @@ import (
 
 // In is an input topic of the topology. It corresponds to TestInputTopic in Kafka Streams.
 type In[K, V any] struct {
-	d       *Driver
-	topic   string
-	key     streams.Codec[K]
-	value   streams.Codec[V]
-	global  bool
-	headers []streams.Header
+	d         *Driver
+	topic     string
+	key       streams.Codec[K]
+	value     streams.Codec[V]
+	global    bool
+	headers   []streams.Header
+	partition int32 // negative for that of Java's partitioner
 }
 
 // Input returns the input topic with the given name.
 func Input[K, V any](d *Driver, topic string, key streams.Codec[K], value streams.Codec[V]) In[K, V] {
 	d.t.Helper()
-	in := In[K, V]{d: d, topic: topic, key: key, value: value, global: d.globals[topic] != nil}
+	in := In[K, V]{d: d, topic: topic, key: key, value: value, global: d.globals[topic] != nil, partition: -1}
 	if d.cluster.counts[topic] == 0 && !in.global {
 		d.t.Fatalf("the topology does not read the topic %s", topic)
 	}
@@ -30,6 +31,16 @@ func Input[K, V any](d *Driver, topic string, key streams.Codec[K], value stream
 // WithHeaders returns a copy of in that adds the headers to the records that it writes.
 func (in In[K, V]) WithHeaders(headers ...streams.Header) In[K, V] {
 	in.headers = headers
+	return in
+}
+
+// InPartition returns a copy of in that writes to one partition, as a producer with another partitioner can.
+func (in In[K, V]) InPartition(partition int) In[K, V] {
+	in.d.t.Helper()
+	if partition < 0 || partition >= int(in.d.cluster.counts[in.topic]) {
+		in.d.t.Fatalf("the topic %s has no partition %d", in.topic, partition)
+	}
+	in.partition = int32(partition)
 	return in
 }
 
@@ -48,7 +59,8 @@ func (in In[K, V]) Delete(key K, at time.Time) {
 // SendBytes writes a record without encoding it. Use it for malformed data or a null key.
 func (in In[K, V]) SendBytes(key, value []byte, at time.Time) {
 	in.d.t.Helper()
-	m := engine.Message{Topic: in.topic, Partition: -1, Key: key, Value: value, Time: at.UnixMilli(), Headers: in.headers}
+	m := engine.Message{Topic: in.topic, Key: key, Value: value, Time: at.UnixMilli(), Headers: in.headers}
+	m.Partition = in.partition
 	if in.global {
 		in.d.catchUp() // earlier records must not see this update
 		kv := in.d.globals[in.topic]

@@ -33,5 +33,5 @@ func topology(name string) (*streams.Topology, error) {
 	default:
 		return nil, fmt.Errorf("unknown topology %q", name)
 	}
-	return b.Build()
+	return b.KeepPartitions().Build() // Kafka Streams does not repartition its inputs either
 }

@@ -205,6 +205,7 @@ func newBuilder(q *plan.Query, env Env) *builder {
 		Topology: &Topology{env: env, query: q.ID, plan: q, DeadLetters: q.DeadLetters},
 		b:        streams.New(env.App).LikeKafkaStreams(), q: q, topics: map[string]streams.Stream[[]byte, []byte]{}, arena: &arena{},
 	}
+	b.b.KeepPartitions() // the planner adds the repartition topics, and placementCheck covers the rest
 	b.task, b.relied = b.b.Current(), reliedOn(q)
 	b.arena.task = b.task
 	b.memos, b.readers, b.shared = expr.Memos{}, map[*catalog.Source]*reader{}, map[sharedAggregate]aggregated{}

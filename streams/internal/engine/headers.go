@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 )
 
 // CloneHeaders returns a copy of the headers that shares no memory with them.
@@ -21,6 +22,11 @@ func CloneHeaders(headers []Header) []Header {
 // key and its value, each preceded by a 4-byte length. The value starts with a 1, or is empty for
 // null.
 func EncodeHeaders(headers []Header) (b []byte) {
+	size := 0
+	for _, h := range headers {
+		size += 9 + len(h.Key) + len(h.Value)
+	}
+	b = slices.Grow(b, size)
 	for _, h := range headers {
 		b = append(binary.BigEndian.AppendUint32(b, uint32(len(h.Key))), h.Key...)
 		if h.Value == nil {

@@ -1,8 +1,9 @@
 package engine
 
 import (
-	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/moldau/moldau/internal/protocol/extension"
 )
@@ -37,7 +38,9 @@ func (t *Task) WithOrigin() []Header {
 		if t.held != nil || t.last == nil || m.Topic != t.last.topic || m.Offset < 0 {
 			return m.Headers
 		}
-		origin = EncodeHeaders([]Header{{m.Topic, m.Key}, {fmt.Sprint(m.Partition, m.Offset, m.Time), m.Value}})
+		position := strconv.Itoa(int(m.Partition)) + " " + strconv.FormatInt(m.Offset, 10) + " " +
+			strconv.FormatInt(m.Time, 10)
+		origin = EncodeHeaders([]Header{{m.Topic, m.Key}, {position, m.Value}})
 	}
 	return append(slices.Clip(m.Headers), Header{originHeader, origin})
 }
@@ -49,8 +52,16 @@ func (t *Task) original(m Message) Message {
 		return m
 	}
 	o := Message{Topic: parts[0].Key, Key: parts[0].Value, Value: parts[1].Value, Headers: t.Now.Headers}
-	if _, err := fmt.Sscan(parts[1].Key, &o.Partition, &o.Offset, &o.Time); err != nil {
+	partition, rest, _ := strings.Cut(parts[1].Key, " ")
+	offset, at, _ := strings.Cut(rest, " ")
+	var errs [3]error
+	var number int64
+	number, errs[0] = strconv.ParseInt(partition, 10, 32)
+	o.Offset, errs[1] = strconv.ParseInt(offset, 10, 64)
+	o.Time, errs[2] = strconv.ParseInt(at, 10, 64)
+	if errs != [3]error{} {
 		return m
 	}
+	o.Partition = int32(number)
 	return o
 }

@@ -33,6 +33,8 @@ type Plan struct {
 	Subs     []*Sub
 	Globals  []*StoreSpec // Topic is the source topic of the global table
 	Together []Together
+	// Router is nil once the plan has its routes.
+	Router Router
 	// Warnings describes the operators whose results can be wrong. Earlier releases accepted them.
 	Warnings []string
 	// OnFailure decides how to handle a failed record. If it is nil, a failure stops the task.
@@ -103,10 +105,19 @@ type Source struct {
 	ID      int
 	Feeds   []Dependency
 	Tracked [2]bool
+	// Held marks the route topics whose records wait until the prompt watermarks of all of them have passed.
+	Held bool
 	// Joined marks the sources of a stream-table join that relies on the timestamp order of its task.
 	Joined bool
 	// Precedence orders records with the same time. The source with the larger value goes first.
 	Precedence int
+}
+
+// IsInternal reports whether the application has created a topic that it reads.
+func (p *Plan) IsInternal(topic string) bool {
+	return slices.ContainsFunc(p.Subs, func(sub *Sub) bool {
+		return slices.ContainsFunc(sub.Sources, func(s *Source) bool { return s.Internal && s.Topic == topic })
+	})
 }
 
 // Siblings returns the other Joined topics in the sub-topology of a Joined topic.

@@ -23,4 +23,10 @@ func (in *input) estimate(timestamp int64) int64 {
 }
 
 // EstimatedTime returns the time by which the task has ordered the current record, if that is Untimed.
-func (t *Task) EstimatedTime() int64 { return t.input(t.Now.Topic).estimate(t.Now.Time) }
+func (t *Task) EstimatedTime() int64 {
+	in := t.input(t.Now.Topic)
+	if in == nil { // the task that has forwarded the record has set its time
+		return t.Now.Time
+	}
+	return in.estimate(t.Now.Time)
+}

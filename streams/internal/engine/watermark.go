@@ -85,7 +85,7 @@ func (t *Task) OnWatermark(operator int, dependencies []Dependency, do func(wate
 
 func (t *Task) watch(w *watcher, dependencies []Dependency) {
 	w.at, w.last = t.At, -1
-	for _, d := range dependencies {
+	for _, d := range t.Sub.BehindHold(dependencies) {
 		for _, in := range t.inputs {
 			if in.source.ID == d.Source && t.Partition < t.plan.Counts[in.topic] {
 				w.inputs = append(w.inputs, watched{in, d})
