@@ -83,7 +83,8 @@ func TestStrictModeComparesKeysByValue(t *testing.T) {
 	const join = " AS SELECT e.k, n.v FROM events e JOIN names n ON e.k = n.k;"
 	s.run(strict+"CREATE STREAM joined"+join, splitKeys, "without strict mode") // ksqlDB joins these keys in place
 	lacks(t, s.run("CREATE STREAM exact"+join), "without strict mode")
-	s.run("SET 'moldau.sql.watermarks'='false'; CREATE STREAM unordered"+join, "can overtake the updates")
+	c.storeQuery(command.Rules05, "STREAM", "unordered", join, "moldau.sql.watermarks=false")
+	s.awaitResponse("SHOW QUERIES;", "can overtake the updates")
 }
 
 func TestStrictModeRetractsExactly(t *testing.T) {

@@ -206,10 +206,7 @@ func TestStoredJoinStopsAtAMisplacedKey(t *testing.T) {
 }
 
 func TestPrintedReplacementRepeatsNoOutput(t *testing.T) {
-	const (
-		selection = "SELECT page, n FROM clicks WHERE NOT (n = 1);"
-		script    = `run: ([^"]*;)\\n`
-	)
+	const selection = "SELECT page, n FROM clicks WHERE NOT (n = 1);"
 	for name, x := range map[string]struct{ statements, id, check, want string }{
 		"stream": {"CREATE STREAM out AS " + selection, "CSAS_OUT_1", "SELECT page FROM out;", `["new"] ["old"]`},
 		"insert": {
@@ -229,7 +226,7 @@ func TestPrintedReplacementRepeatsNoOutput(t *testing.T) {
 			s.awaitRows("SELECT page FROM out;", `["old"]`)
 			_, metrics := s.get("/metrics")
 			contains(t, metrics, `moldau_sql_query_nonstandard{query="`+x.id+`"} 1`)
-			s.run(s.printed(x.id, script))
+			s.run(s.printed(x.id, explained))
 			must(t, s.Stop()) // the earlier version has certainly stopped
 			s = c.start()
 			c.write("clicks", "null", "{}")

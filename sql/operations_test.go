@@ -35,7 +35,10 @@ const (
 func TestSlowPartitionIsNotLate(t *testing.T) {
 	c := newCluster(t)
 	s := c.start()
-	s.run(visits + "CREATE TABLE waits" + perSecond + "SET 'moldau.sql.watermarks'='false'; CREATE TABLE drops WITH (DEAD_LETTER_TOPIC='late')" + perSecond)
+	s.run(visits + "CREATE TABLE waits" + perSecond)
+	c.createTopic("late")
+	c.storeQuery(command.Rules05, "TABLE", "drops", " WITH (DEAD_LETTER_TOPIC='late')"+perSecond,
+		"moldau.sql.watermarks=false")
 	s.run("CREATE OR REPLACE TABLE drops WITH (DEAD_LETTER_TOPIC='late')" + perSecond) // keeps its rules
 	c.writeTo("visits", 0, "a", `{"page":"p","ms":1000}`, "a", `{"page":"p","ms":9000}`)
 	for _, name := range []string{"waits", "drops"} {

@@ -25,7 +25,7 @@ func (c *cluster) createTopic(name string) {
 	must(c.t, err)
 }
 
-func TestDeletedRecordsAreCounted(t *testing.T) {
+func TestDeletedRecordsStopTheQuery(t *testing.T) {
 	c := newCluster(t)
 	s := c.start()
 	s.run(clicks + totals)
@@ -35,11 +35,10 @@ func TestDeletedRecordsAreCounted(t *testing.T) {
 	for range 5 {
 		c.writeTo("clicks", 0, "a", `{"n":1}`)
 	}
-	starts := kadm.Offsets{}
-	starts.AddOffset("clicks", 0, 4, -1)
-	_, err := kadm.NewClient(c.Client).DeleteRecords(t.Context(), starts)
-	must(t, err)
+	c.deleteBefore("clicks", 4)
 	s = c.start()
+	s.awaitResponse("EXPLAIN CTAS_TOTALS_1;", "the query stopped because the offsets 1 to 3 of clicks-0 were deleted")
+	s.run(s.printed("CTAS_TOTALS_1", skippingRemedy))
 	s.awaitRows("SELECT total FROM totals;", "[3]")
 	text := s.run("EXPLAIN CTAS_TOTALS_1;", "the offsets 1 to 3 of clicks-0 were deleted", `"processingErrors":3,`, `"countedSince":`)
 	if strings.Contains(text, `"countedSince":0`) {

@@ -198,6 +198,10 @@ func (a *App) run(ctx context.Context) error {
 		if ctx.Err() != nil || err == nil {
 			return nil
 		}
+		if errors.As(err, &failure) && a.cfg.OnFailure == nil {
+			return fmt.Errorf("%w. Correct the cause, or let Config.OnFailure return streams.Skip or "+
+				"streams.DeadLetter. The next start continues at that record", err)
+		}
 		if errors.As(err, &failure) || errors.As(err, &fixed) || errors.As(err, &engine.Fatal{}) {
 			return err
 		}

@@ -35,6 +35,7 @@ type Builder struct {
 	inexactJoins    bool            // Watermarks.InexactJoins
 	segmented       bool            // Watermarks.Segmented
 	joinGraceMs     int64           // Watermarks.JoinGrace
+	allTimed        bool            // see LimitAllEventTimes
 	origins         bool            // see KeepOrigins
 	keepPartitions  bool            // see KeepPartitions
 	current         **engine.Task   // see Current

@@ -21,12 +21,23 @@ func futureMs(limit time.Duration) int64 {
 	return idleMs(limit)
 }
 
+// LimitAllEventTimes applies Config.FutureMax to every input topic, also if it feeds no operator with a clock. An
+// aggregate or a joined row has the largest timestamp of its records, so one record from the future would make the
+// brokers reject all its later results.
+func (b *Builder) LimitAllEventTimes() *Builder {
+	b.allTimed = true
+	return b
+}
+
 // markTimed marks the sources from which records reach an operator that has a clock.
 func (b *Builder) markTimed() {
 	if b.frozen {
 		return
 	}
 	for _, n := range b.nodes {
+		if b.allTimed && n.source != nil && !n.source.Internal {
+			n.source.Timed = true
+		}
 		if !n.timed && n.op != "VersionedTableFrom" {
 			continue
 		}

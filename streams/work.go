@@ -27,7 +27,7 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 			err = fmt.Errorf("records of %s-%d arrived before their task was open", f.Topic, f.Partition)
 			return
 		}
-		err = s.noteDeleted(t, f)
+		err = s.noteDeleted(ctx, t, f)
 		t.Expect(f.Topic, f.LastStableOffset)
 		for i := 0; i < len(f.Records) && err == nil; i++ {
 			err = t.Add(message(f.Records[i]))

@@ -22,5 +22,11 @@
 // The tests of changes generate queries over tables, and replace their filters while they run. The keys have
 // several encodings and schema versions, and the rows pass through huge doubles, infinities and NaN.
 //
-// SEEDS=FIRST-LAST selects the seeds. The flag -replays sets the number of replayed queries.
+// TestDefaults runs queries with the standard rules, which have none of those differences for NULL, and Streams
+// topologies. It uses real processes and sets no property of either. Its input topics accept every timestamp, and its
+// broker keeps offsets for only a minute. PostgreSQL receives no record that the test has made bad, late, or from the
+// future. Only windows with final results get late records, because only their results show that they have closed. The
+// flag -seeds selects its seeds.
+//
+// SEEDS=FIRST-LAST selects the seeds of the other tests. The flag -replays sets the number of replayed queries.
 package batchtest

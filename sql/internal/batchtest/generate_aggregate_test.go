@@ -25,7 +25,11 @@ func (g *generator) call(c string) string {
 	}
 	arg := "x." + g.one("n", "m") + ")" + filter
 	call := g.one("COUNT(*)"+filter, "COUNT("+arg, "COUNT(DISTINCT "+arg, "COUNT(DISTINCT x.g)"+filter, "MIN("+arg, "MAX("+arg,
-		"{|COALESCE(}SUM("+arg+"{|, 0)}", "{|COALESCE(}SUM(DISTINCT "+arg+"{|, 0)}")
+		g.sum(arg), g.sum("DISTINCT "+arg))
+	if g.standard && g.chance(35) { // no result is within 0.0001 below a whole number
+		call = g.one("STDDEV_SAMP(x.n % 10)", "AVG(x.n)", "SUM("+decimal("x.n")+")")
+		call = "CAST(FLOOR(" + call + filter + " * 4 + 0.0001) AS BIGINT)"
+	}
 	if g.changing != nil && g.chance(50) { // the results are exact in both systems
 		call = g.one("{|COALESCE(}SUM(#)"+filter+"{|, 0)} * 2", "FLOOR({|COALESCE(}AVG(#)"+filter+"{|, 0)} * 4)", "FLOOR({STDDEV_SAMP|COALESCE(VAR_SAMP}(#)"+filter+"{|, 0)} + 0.0001)")
 		call = "CAST(" + strings.ReplaceAll(call, "#", extremeDouble) + " AS BIGINT)"
@@ -52,7 +56,7 @@ func (g *generator) grouping(key []string) grouping {
 		if c == "n" && g.chance(50) {
 			e += " % 2"
 		}
-		if out.items[c], out.by = e, append(out.by, e); !g.ends {
+		if out.items[c], out.by = e, append(out.by, e); !g.groupsNulls() {
 			out.where = append(out.where, "{TRUE|"+e+" IS NOT NULL}")
 		}
 	}
@@ -83,30 +87,42 @@ func (g *generator) aggregate(depth int) relation {
 	if !g.ends && (a.key == nil || in.table && len(in.text) == 1 || in.declared) { // the rules on empty groups
 		a.having = append(a.having, "COUNT(*) > 0")
 	}
-	return relation{table: true, key: a.key, nullKey: g.ends, text: fmt.Sprintf("SELECT %s{|, 0 AS ts} FROM %s x%s%s%s", a.items, in.text,
-		clause("WHERE", a.where, " AND "), clause("GROUP BY", a.by, ", "), clause("HAVING", a.having, " AND "))}
+	text := fmt.Sprintf("SELECT %s{|, 0 AS ts} FROM %s x%s%s%s", a.items, in.text,
+		clause("WHERE", a.where, " AND "), clause("GROUP BY", a.by, ", "), clause("HAVING", a.having, " AND "))
+	return relation{table: true, key: a.key, nullKey: g.groupsNulls(), text: text}
 }
 
-// window returns a windowed aggregation. In PostgreSQL, a subquery assigns the bounds w0 and w1 to
-// each row.
+// advanceMs is the distance between hopping windows.
+const advanceMs = 8
+
+// windowBounds returns the start of a WINDOW clause, and a query for PostgreSQL that adds the bounds w0 and w1 to
+// rows. The gap of a session is half of size.
+func windowBounds(kind string, size int, rows string, groupBy []string) (window, bounds string) {
+	switch kind {
+	case "TUMBLING":
+		return fmt.Sprintf("TUMBLING (SIZE %d MILLISECONDS", size),
+			fmt.Sprintf("SELECT *, ts / %d * %[1]d AS w0, ts / %[1]d * %[1]d + %[1]d AS w1 FROM %s", size, rows)
+	case "HOPPING":
+		const hops = `SELECT *, w0 + %d AS w1 FROM %s
+JOIN generate_series(800::bigint, 1200, %d) w0 ON ts >= w0 AND ts < w0 + %[1]d`
+		return fmt.Sprintf("HOPPING (SIZE %d MILLISECONDS, ADVANCE BY %d MILLISECONDS", size, advanceMs),
+			fmt.Sprintf(hops, size, rows, advanceMs)
+	}
+	const sessions = `SELECT *, MIN(ts) OVER w AS w0, MAX(ts) OVER w AS w1
+FROM (SELECT *, COUNT(*) FILTER (WHERE gap > %d) OVER (PARTITION BY %s ORDER BY ts) AS session
+FROM (SELECT *, ts - LAG(ts) OVER (PARTITION BY %[2]s ORDER BY ts) AS gap FROM %s) x) x
+WINDOW w AS (PARTITION BY %[2]s, session)`
+	by := strings.Join(append([]string{"1"}, groupBy...), ", ")
+	return fmt.Sprintf("SESSION (%d MILLISECONDS", size/2), fmt.Sprintf(sessions, size/2, by, rows)
+}
+
+// window returns a windowed aggregation.
 func (g *generator) window(depth int) relation {
 	in, a := g.input(depth, isTimed), g.grouping(g.groupKey())
-	size, out := pick(g.Rand, 10, 20, 60), relation{table: true, nullKey: g.ends}
+	size, out := pick(g.Rand, 10, 20, 60), relation{table: true, nullKey: g.groupsNulls()}
 	rows := "(SELECT * FROM " + theirs(in.text) + " x" + theirs(clause("WHERE", a.where, " AND ")) + ") x"
-	var window, bounds string
-	switch a.items["m"] = "{WINDOWSTART|w0}"; g.IntN(3) {
-	case 0:
-		window = fmt.Sprintf("TUMBLING (SIZE %d MILLISECONDS", size)
-		bounds = fmt.Sprintf("SELECT *, ts / %d * %[1]d AS w0, ts / %[1]d * %[1]d + %[1]d AS w1 FROM %s", size, rows)
-	case 1:
-		window = fmt.Sprintf("HOPPING (SIZE %d MILLISECONDS, ADVANCE BY 8 MILLISECONDS", size)
-		bounds = fmt.Sprintf("SELECT *, w0 + %d AS w1 FROM %s JOIN generate_series(800::bigint, 1200, 8) w0 ON ts >= w0 AND ts < w0 + %[1]d", size, rows)
-	default:
-		window = fmt.Sprintf("SESSION (%d MILLISECONDS", size/2)
-		by := strings.Join(append([]string{"1"}, a.by...), ", ")
-		bounds = fmt.Sprintf(`SELECT *, MIN(ts) OVER w AS w0, MAX(ts) OVER w AS w1 FROM (SELECT *, COUNT(*) FILTER (WHERE gap > %d) OVER (PARTITION BY %s ORDER BY ts) AS session
-FROM (SELECT *, ts - LAG(ts) OVER (PARTITION BY %[2]s ORDER BY ts) AS gap FROM %s) x) x WINDOW w AS (PARTITION BY %[2]s, session)`, size/2, by, rows)
-	}
+	a.items["m"] = "{WINDOWSTART|w0}"
+	window, bounds := windowBounds(g.one("TUMBLING", "HOPPING", "SESSION"), size, rows, a.by)
 	if g.chance(20) {
 		a.items["m"] = "{WINDOWEND|w1} - {WINDOWSTART|w0}"
 	} else if a.key != nil && window[0] != 'S' {

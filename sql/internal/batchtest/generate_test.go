@@ -43,6 +43,7 @@ func theirs(text string) string { return dialects.ReplaceAllString(text, "$2") }
 type generator struct {
 	*rand.Rand
 	revision plan.Revision
+	standard bool // the query has the standard rules
 	ends     bool // the query reads the topics to their end, and is not persistent
 	// controlled is set if the test controls the wall clock and the order of the records.
 	controlled bool
@@ -67,6 +68,25 @@ type generator struct {
 const joinsMax = 3
 
 func (g *generator) one(list ...string) string { return pick(g.Rand, list...) }
+
+// emulated returns a text that makes PostgreSQL follow ksqlDB's rules, or "" for the standard rules.
+func (g *generator) emulated(text string) string {
+	if g.standard {
+		return ""
+	}
+	return "{|" + text + "}"
+}
+
+// sum returns a call of SUM with the rule for no values.
+func (g *generator) sum(rest string) string {
+	return g.emulated("COALESCE(") + "SUM(" + rest + g.emulated(", 0)")
+}
+
+// groupsNulls reports whether NULL forms a group.
+func (g *generator) groupsNulls() bool { return g.ends || g.standard }
+
+// decimal returns an expression whose sums and quotients exceed its type.
+func decimal(column string) string { return "CAST(" + column + " % 10 * 10 AS DECIMAL(4, 2))" }
 
 func (g *generator) chance(percent int) bool { return g.IntN(100) < percent }
 
@@ -152,7 +172,7 @@ func (g *generator) condition(aliases ...string) string {
 	case 0:
 		return "(" + g.condition(aliases...) + g.one(" OR ", " AND ") + g.condition(aliases...) + ")"
 	case 1:
-		return "(NOT ((" + g.condition(aliases...) + "){| IS TRUE}))"
+		return "(NOT ((" + g.condition(aliases...) + ")" + g.emulated(" IS TRUE") + "))"
 	case 2:
 		return at(columns...) + g.one(" IS NULL", " IS NOT NULL", " IS NOT NULL")
 	case 3:
@@ -218,6 +238,8 @@ func (g *generator) items(aliases ...string) items {
 			it[c] = a + c
 		case typeOf[c] == "VARCHAR":
 			it[c] = g.one(a+other, a+other, "COALESCE("+a+c+", "+b+other+")", "CASE WHEN "+g.condition(aliases...)+" THEN "+a+c+" ELSE 'b' END")
+		case g.standard && g.chance(50):
+			it[c] = "CAST(" + decimal(a+c) + " / 3 AS " + typeOf[c] + ")"
 		default:
 			it[c] = g.one(a+c+" + 1", a+c+" % 3", "CAST("+a+other+" % 10 AS "+typeOf[c]+")")
 		}
@@ -335,9 +357,13 @@ func (g *generator) over(depth int) relation {
 			out.ordered = ""
 		}
 		frame := clause + g.one("", " ROWS BETWEEN 2 PRECEDING AND CURRENT ROW")
+		if g.standard && frame == clause {
+			frame += " ROWS BETWEEN UNBOUNDED PRECEDING AND CURRENT ROW"
+		}
 		it[c] = g.one("LAG("+c+") OVER ("+clause+")", "LAG("+c+", 2, "+c+") OVER ("+clause+")", "MAX("+c+") OVER ("+frame+")")
 		if c == "m" && g.chance(60) {
-			it[c] = g.one("ROW_NUMBER() OVER ("+clause+")", "COUNT(g) FILTER (WHERE n > 1) OVER ("+frame+")", "CAST({|COALESCE(}SUM(m) OVER ("+frame+"){|, 0)} AS BIGINT)")
+			it[c] = g.one("ROW_NUMBER() OVER ("+clause+")", "COUNT(g) FILTER (WHERE n > 1) OVER ("+frame+")",
+				"CAST("+g.sum("m) OVER ("+frame+")")+" AS BIGINT)")
 		}
 	}
 	out.text = fmt.Sprintf("SELECT %s{|, ts} FROM %s x%s", it, in.text, g.where("x"))

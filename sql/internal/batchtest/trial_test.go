@@ -86,6 +86,9 @@ func revisionOf(seed uint64) plan.Revision {
 // planner rejects a changing query for a documented reason.
 func generate(t *testing.T, events []event, g *generator, name string) *trial {
 	env := plan.Env{Catalog: catalog.New(), World: world{events}, Settings: map[string]string{"moldau.sql.push.down.filters": "true"}, Revision: g.revision}
+	if g.standard {
+		env.Settings["moldau.sql.rules"] = "standard"
+	}
 	declare := func(text string) {
 		c, err := plan.Statement(env, parse(t, text), "")
 		must(t, err)
@@ -240,7 +243,7 @@ func (o oracle) rows(t *testing.T, tr *trial) (list []string) {
 
 // hasNullKey reports whether a persistent table would have to store a row of the batch query without a key.
 func (tr *trial) hasNullKey(r map[string]any) bool {
-	if tr.plan.Mode != plan.Persistent || tr.plan.Sink.Kind != catalog.Table {
+	if tr.plan.Mode != plan.Persistent || tr.plan.Sink.Kind != catalog.Table || tr.plan.Sink.NullKey {
 		return false
 	}
 	keys := tr.plan.Sink.Schema.With(types.RoleKey)

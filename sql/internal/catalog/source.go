@@ -55,6 +55,8 @@ type Source struct {
 	ReadOnly bool
 	// DerivedFrom names the sources that the query of CREATE … AS SELECT reads.
 	DerivedFrom []string
+	// NullKey is set for a table whose only key column can be NULL. See format.Target.
+	NullKey bool
 	// Connector is the value of SOURCED_BY_CONNECTOR.
 	Connector string
 	// DeadLetters is the topic for records that a query cannot process, or "".
@@ -71,7 +73,10 @@ func (s *Source) Derived() bool { return len(s.DerivedFrom) > 0 }
 
 // KeyTarget returns the description of the source's record keys.
 func (s *Source) KeyTarget(r format.Registry) format.Target {
-	return format.Target{Spec: s.Key, Columns: s.Schema.With(types.RoleKey), Topic: s.Topic, Key: true, Registry: r, Inferred: s.InferredKey}
+	return format.Target{
+		Spec: s.Key, Columns: s.Schema.With(types.RoleKey), Topic: s.Topic, Key: true, Registry: r,
+		Inferred: s.InferredKey, NullKey: s.NullKey,
+	}
 }
 
 // ValueTarget returns the description of the source's record values.

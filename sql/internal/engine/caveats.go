@@ -8,7 +8,6 @@ import (
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/plan"
-	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )
 
@@ -25,7 +24,8 @@ func caveats(q *plan.Query, r exec.Rules) (list []string) {
 		}
 	}
 	if !r.Watermarks && exec.JoinsRepartitionedTable(q) {
-		add("a stream joins a repartitioned table without watermarks, so it can overtake the updates of the table; %s", remedyFor(q, "with "+setting.Watermarks+" and without strict mode"))
+		add("a stream joins a repartitioned table without watermarks, so it can overtake the updates of the table; %s",
+			createAgain+", without strict mode")
 	}
 	source := exec.ScatteredSource(q)
 	if source != "" {

@@ -234,11 +234,13 @@ func (e *Engine) provide(ctx context.Context, st *state, c change, settings sett
 			return nil, err
 		}
 	}
-	for _, spec := range []*plan.TopicSpec{c.CreateTopic, c.DeadLetterTopic} {
-		if spec == nil {
-			continue
+	if c.CreateTopic != nil {
+		if err := e.createTopic(ctx, *c.CreateTopic); err != nil {
+			return nil, err
 		}
-		if err := e.createTopic(ctx, *spec); err != nil {
+	}
+	if c.DeadLetterTopic != nil {
+		if err := e.createDeadLetters(ctx, *c.DeadLetterTopic); err != nil {
 			return nil, err
 		}
 	}

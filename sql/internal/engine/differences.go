@@ -29,6 +29,11 @@ func (e *Engine) describeDifferences(ctx context.Context, st *state, q *catalog.
 // replacement returns how to give a query the standard rules without writing a result to its topic twice.
 func (e *Engine) replacement(ctx context.Context, st *state, q *catalog.Query) string {
 	d := st.queries[q.ID]
+	if q.Kind == catalog.SourceTable { // it writes no topic
+		drop := "DROP TABLE " + ast.QuoteName(q.Sources[0]) + "; "
+		return "To read the topic again with the standard rules, run: " + drop +
+			strings.TrimSuffix(strings.TrimSpace(q.Statement), ";") + ";"
+	}
 	standard := setting.Values{setting.Rules: setting.StandardRules}
 	if d.plan.Strict {
 		standard[setting.Strict] = "false"
@@ -103,7 +108,7 @@ func isStateless(q *plan.Query) bool {
 func copyOf(st *state, stmt ast.Statement, sink *catalog.Source) string {
 	create, ok := stmt.(*ast.CreateAs)
 	if !ok {
-		insert := stmt.(*ast.InsertInto) // the query of a source table has no expressions
+		insert := stmt.(*ast.InsertInto)
 		create = &ast.CreateAs{Kind: ast.StreamKind, With: insert.With, Query: insert.Query}
 	}
 	create.OrReplace = false

@@ -245,7 +245,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	cfg := streams.Transient{
 		Brokers: e.host.Brokers, Client: e.host.ClientOptions(), ToEnd: q.Mode == plan.PullStream, OnFailure: t.OnFailure,
 		StateBytesMax: int(e.settings.Number(setting.TransientState)),
-		OnLate:        t.OnLate, OnDeleted: t.OnDeleted, Polled: q.warner.tick, Memory: e.host.Memory,
+		OnLate:        t.OnLate, OnDeleted: t.OnDeleted(), Polled: q.warner.tick, Memory: e.host.Memory,
 		FutureMax: e.settings.Millis(setting.FutureMax),
 		Started: func() {
 			if err := sink.Start(); err != nil {

@@ -155,7 +155,8 @@ func rulesName(settings setting.Values) string {
 func (d *deployment) setStatements(changes setting.Values) (script []string) {
 	settings := setting.Values{}
 	for _, name := range d.overrides {
-		if name != setting.StartGroup && name != setting.StreamStart && name != setting.OffsetReset {
+		isStart := name == setting.StartGroup || name == setting.StreamStart || name == setting.OffsetReset
+		if !isStart && !setting.IsFixed(name) {
 			settings[name] = d.settings[name]
 		}
 	}

@@ -249,7 +249,8 @@ func (r *runner) config(t *exec.Topology, replicas int16) streams.Config {
 		AtLeastOnce: strings.EqualFold(r.settings[setting.Guarantee], "at_least_once"), CommitEvery: r.settings.Millis(setting.CommitEvery),
 		Standbys: int(r.settings.Number(setting.Standbys)), IdleEvery: idleEvery, OnFailure: t.OnFailure, DeadLetters: t.DeadLetters,
 		Logger: slog.New(queryLog{e.host.Logger.With("query", r.id).Handler(), r}),
-		Start:  r.startOffset, OnLate: t.OnLate, OnDeleted: t.OnDeleted, Threads: min(runtime.GOMAXPROCS(0), threadsDefault),
+		Start:  r.startOffset, OnLate: t.OnLate, OnDeleted: t.OnDeleted(),
+		Threads: min(runtime.GOMAXPROCS(0), threadsDefault),
 	}
 	cfg.SkipTopologyCheck = true // the planner checks each change of a query
 	cfg.FutureMax = e.settings.Millis(setting.FutureMax)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/plan"
@@ -37,10 +39,14 @@ func startsLatest(settings setting.Values, t *exec.Topology, skipsStreams bool) 
 // Consumers would act on each record of a stream again. Records that retention has deleted count too.
 func (e *Engine) checkStart(ctx context.Context, c change, settings setting.Values) error {
 	q := c.Query
-	if q.Sink == nil || q.Sink.Kind != catalog.Stream || c.CreateTopic != nil {
+	if q.Strict || streamStart(settings) != "" || settings[setting.StartGroup] != "" {
 		return nil
 	}
-	if q.Strict || streamStart(settings) != "" || settings[setting.StartGroup] != "" {
+	err := e.checkTables(ctx, c)
+	if err != nil {
+		return err
+	}
+	if q.Sink == nil || q.Sink.Kind != catalog.Stream || c.CreateTopic != nil {
 		return nil
 	}
 	ends, err := e.endOffsets(ctx, []string{q.Sink.Topic})
@@ -52,6 +58,37 @@ func (e *Engine) checkStart(ctx context.Context, c change, settings setting.Valu
 		remedy  = "SET '%[1]s'='latest' to process only new records, or SET '%[1]s'='earliest' to process all"
 	)
 	return sqlerr.New(sqlerr.Property, nil, problem, q.Sink.Topic).Suggest(remedy, setting.StreamStart)
+}
+
+// checkTables rejects a new query if retention has deleted records of a table, which would then lack their rows.
+func (e *Engine) checkTables(ctx context.Context, c change) error {
+	admin := kadm.NewClient(e.client)
+	for _, s := range c.Query.Sources {
+		if s.Kind != catalog.Table || (c.CreateTopic != nil && c.CreateTopic.Name == s.Topic) {
+			continue
+		}
+		starts, _ := admin.ListStartOffsets(ctx, s.Topic) // the query reports a topic that it cannot read
+		deleted := false
+		starts.Each(func(o kadm.ListedOffset) { deleted = deleted || o.Offset > 0 })
+		if !deleted || onlyCompacts(ctx, admin, s.Topic) {
+			continue
+		}
+		const (
+			problem = "the first records of the topic %s were deleted, so the table %s can lack rows"
+			remedy  = "set cleanup.policy=compact for the topic and write all rows again, " +
+				"or SET '%s'='earliest' to use the remaining rows"
+		)
+		return sqlerr.New(sqlerr.Topic, nil, problem, s.Topic, s.Name).Suggest(remedy, setting.StreamStart)
+	}
+	return nil
+}
+
+func onlyCompacts(ctx context.Context, admin *kadm.Client, topic string) bool {
+	described, _ := admin.DescribeTopicConfigs(ctx, topic) // an unknown policy can delete
+	resource, _ := described.On(topic, nil)
+	return slices.ContainsFunc(resource.Configs, func(c kadm.Config) bool {
+		return c.Key == "cleanup.policy" && c.MaybeValue() == "compact"
+	})
 }
 
 // startOffsets returns the offsets at which a new persistent query starts. It omits the topics that the query reads

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -148,6 +149,17 @@ func (e *Engine) createTopic(ctx context.Context, spec plan.TopicSpec) error {
 			return cmp.Or(err, ctx.Err())
 		}
 	}
+}
+
+// createDeadLetters creates a dead-letter topic that accepts the records of a wrong clock.
+func (e *Engine) createDeadLetters(ctx context.Context, spec plan.TopicSpec) error {
+	unlimited := spec
+	unlimited.Configs = map[string]string{"message.timestamp.after.max.ms": fmt.Sprint(int64(math.MaxInt64))}
+	err := e.createTopic(ctx, unlimited)
+	if errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.PolicyViolation) { // Kafka before 3.6 has no limit
+		return e.createTopic(ctx, spec)
+	}
+	return err
 }
 
 // endOffsets returns the last stable offsets of topics, by partition.

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"encoding/binary"
+	"errors"
 	"slices"
 	"time"
 
@@ -156,6 +157,10 @@ func (b *builder) postpone(f flow, shape *plan.Shape, name string) flow {
 	}, store)
 }
 
+// errNullKeys reports two unmatched rows that a table would have to store under one key.
+var errNullKeys = errors.New("both tables of a FULL JOIN have a row whose key is NULL, and the result can hold " +
+	"only one: filter such rows out of one table")
+
 func (b *builder) joinTables(n *plan.Join) (joined streams.Table[row.Row, row.Row]) {
 	if keepsHistory(n, b.needs[n]) {
 		return b.joinWithHistory(n)
@@ -174,6 +179,14 @@ func (b *builder) joinTables(n *plan.Join) (joined streams.Table[row.Row, row.Ro
 		}, p.joiner(true))
 	case n.Kind == ast.RightJoin:
 		joined = streams.JoinTables(right, left, p.joiner(true))
+	case n.Kind == ast.FullJoin && b.q.FollowsDatabase():
+		joined = streams.JoinTables(left, right, streams.Outer(func(left, right *row.Row) row.Row {
+			both := p.row(optional(left), optional(right))
+			if left != nil && right != nil && slices.ContainsFunc(both[:n.KeyLen], row.Value.IsNull) {
+				b.problem(errNullKeys)
+			}
+			return both
+		}))
 	default:
 		joined = streams.JoinTables(left, right, p.joiner(true))
 	}

@@ -38,6 +38,10 @@ func (s Stopped) Unwrap() error { return s.Cause }
 
 // Explain returns a Stopped if a record caused the error of a run, and otherwise that error.
 func (t *Topology) Explain(err error) error {
+	d, deleted := errors.AsType[streams.Deleted](err)
+	if deleted {
+		return fmt.Errorf("the query stopped because %w. %s", d, t.deletedRemedy())
+	}
 	f, failed := errors.AsType[streams.Failure](err)
 	if !failed {
 		return err
@@ -57,6 +61,16 @@ func (t *Topology) Explain(err error) error {
 		return s.Cause
 	}
 	return err
+}
+
+// deletedRemedy returns how a query can continue after records were deleted before it read them.
+func (t *Topology) deletedRemedy() string {
+	if t.plan.Mode != plan.Persistent {
+		return "To continue without such records, precede the query with: SET '" + setting.BadRecords + "'='skip';"
+	}
+	return "To continue without them, run: " + t.resume("BAD_RECORDS", setting.Skip) +
+		" When the query has passed them, make it stop at bad records again with: " +
+		t.resume("BAD_RECORDS", setting.Stop)
 }
 
 // remedy returns how a query can continue after a failure, or "".

@@ -35,6 +35,9 @@ func (b *builder) applyRules() {
 	if b.env.Rules.Ordered {
 		b.needs = needsOf(b.q)
 	}
+	if b.q.Mode == plan.Persistent && b.q.Revision >= plan.Revision06 && !b.q.Strict && combinesRecords(b.q.Root) {
+		b.b.LimitAllEventTimes()
+	}
 	b.b.WithoutWatermarks()
 	if b.env.Rules.Watermarks {
 		b.b.UseWatermarks(streams.Watermarks{
@@ -44,6 +47,17 @@ func (b *builder) applyRules() {
 			JoinGrace:    millis(b.joinGraceMs()),
 		})
 	}
+}
+
+// combinesRecords reports whether a result of a query can have the timestamp of an earlier record.
+func combinesRecords(root plan.Node) (does bool) {
+	plan.Walk(root, func(n plan.Node) {
+		switch n.(type) {
+		case *plan.Aggregate, *plan.Rank, *plan.Join:
+			does = true
+		}
+	})
+	return does
 }
 
 // joinGraceMs returns the grace period of the stream-table joins. A row that a window or a join of streams still

@@ -25,9 +25,10 @@ type reader struct {
 	headers    []headerColumn
 	timeAt     int // the position of the timestamp column, or -1
 	timeOf     func(row.Value) (int64, error)
-	estimates  bool // see retime
-	canonical  bool // the key needs row.Canonical
-	needsKey   bool // a record without a key is a bad record
+	estimates  bool  // see retime
+	canonical  bool  // the key needs row.Canonical
+	needsKey   bool  // a record without a key is a bad record
+	timestamps []int // the positions for checkTimestamps
 
 	last    record   // for the other scans of the source
 	decoded recordID // of last
@@ -45,6 +46,9 @@ func (b *builder) newReader(n *plan.Scan, used []bool) (*reader, error) {
 	r := &reader{n: n, row: make(row.Row, len(n.Columns)), timeAt: n.Columns.Index(s.TimestampColumn), estimates: b.env.Rules.Ordered}
 	r.canonical = b.q.Revision >= plan.Revision05 && slices.ContainsFunc(n.Columns[:n.KeyLen], func(c types.Column) bool { return c.Type.Contains(types.KindDouble) })
 	r.needsKey = n.Table && b.q.Revision >= plan.Revision06 && !b.q.Strict
+	if b.q.FollowsDatabase() {
+		r.timestamps = n.ForeignTimestamps(used)
+	}
 	var usedValues []bool
 	for i, c := range s.Schema.With(types.RoleValue, types.RoleHeaders, types.RoleHeader) {
 		if c.Role == types.RoleValue {
@@ -121,7 +125,7 @@ func (r *reader) read(o *streams.Origin, time int64) (record, error) {
 	}
 	pseudo := r.row[r.n.Prefix():]
 	pseudo[0], pseudo[1], pseudo[2] = row.Int(time), row.Int(int64(o.Partition)), row.Int(o.Offset)
-	return rec, nil
+	return rec, r.checkTimestamps()
 }
 
 func (r *reader) readKey(key []byte) (present bool, err error) {

@@ -3,6 +3,7 @@ package exec
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/format"
@@ -103,6 +104,8 @@ func (b *builder) sink(n *plan.Sink) {
 	})
 	keys, values := make(row.Row, len(n.Key)), make(row.Row, len(n.Value))
 	needsKey := n.Source.Kind == catalog.Table && len(n.Key) > 0
+	// Protobuf writes NULL like a default value, so two rows would share a key.
+	losesNulls := n.Source.Key.LosesNulls() && len(n.Key) > 1 && b.q.FollowsDatabase()
 	fits, deletes := schemaCheck(n, b.env), followsTable(n.Input) && !b.q.StopsOnBadRecords()
 	streams.Transform(s, func(task streams.Task, emit func(streams.Item[[]byte, []byte])) func(item) {
 		return func(it item) {
@@ -114,7 +117,8 @@ func (b *builder) sink(n *plan.Sink) {
 					key = appendWindow(key, n.Source.Window, it.Value[n.KeyLen:])
 				}
 			}
-			if key == nil && err == nil && needsKey {
+			collides := losesNulls && slices.ContainsFunc(keys, row.Value.IsNull)
+			if (key == nil || collides) && err == nil && needsKey {
 				if !it.Null {
 					b.problem(errNullKey)
 				}

@@ -150,9 +150,16 @@ func (t *Topology) OnLate(f streams.Failure) streams.Decision {
 	return streams.Skip
 }
 
-// OnDeleted is the value for streams.Config.OnDeleted.
-func (t *Topology) OnDeleted(d streams.Deleted) {
-	t.report(Problem{Kind: Deleted, Query: t.query, Topic: d.Topic, Partition: d.Partition, Offset: d.From, Err: d})
+// OnDeleted returns the value for streams.Config.OnDeleted. A dead-letter topic cannot keep deleted records, so only
+// a query that skips bad records continues without them.
+func (t *Topology) OnDeleted() func(streams.Deleted) {
+	if t.plan.BadRecords != plan.Skip {
+		return nil
+	}
+	return func(d streams.Deleted) {
+		p := Problem{Kind: Deleted, Query: t.query, Topic: d.Topic, Partition: d.Partition, Offset: d.From, Err: d}
+		t.report(p)
+	}
 }
 
 // rejectsRecord reports whether the cluster rejected a result for its size or its timestamp. Other

@@ -25,6 +25,8 @@ type Scope struct {
 
 	// NullConcat makes + on strings NULL if an operand is NULL. It needs Standard.
 	NullConcat bool
+	// HyphenIsSign is the value for pgvalue.Env.
+	HyphenIsSign bool
 	// OnDifference is called for each operation whose result can differ from that of a new query with the standard
 	// rules. It may be nil.
 	OnDifference func(Difference)
@@ -172,9 +174,9 @@ func (c *checker) binary(e *ast.Binary) (*Expr, error) {
 	case err != nil:
 		return nil, err
 	case c.Standard && usesPostgres(e.Op, operands[0], operands[1]):
-		return postgresCall(e.Op.String(), operands)
+		return c.postgresCall(e.Op.String(), operands)
 	case c.NullConcat && e.Op == ast.Add && operands[0].Type.Kind == types.KindString:
-		return postgresCall(ast.Concat.String(), operands)
+		return c.postgresCall(ast.Concat.String(), operands)
 	case e.Op.IsArithmetic():
 		return c.arithmetic(e, operands[0], operands[1])
 	case e.Op.IsComparison():

@@ -101,6 +101,9 @@ func (c *checker) noteDifferences(e ast.Expr) {
 	if call, ok := e.(*ast.Call); ok && slices.Contains(dateParsers, call.Name) {
 		c.OnDifference(Difference(call.Name + " turns a date that does not exist into another date"))
 	}
+	if call, ok := e.(*ast.Call); ok && call.Name == "TO_TIMESTAMP" && len(call.Args) == 2 {
+		c.noteIf(c.Standard && c.HyphenIsSign, "TO_TIMESTAMP takes each hyphen before TZH as a minus sign")
+	}
 	if sum, ok := e.(*ast.Binary); ok && sum.Op == ast.Add {
 		c.noteIf(c.has(types.KindString, e), "+ on strings treats NULL as the text null")
 	}

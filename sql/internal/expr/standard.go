@@ -58,7 +58,7 @@ func (c *checker) standardCall(e *ast.Call) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	call, err := postgresCall(name, args)
+	call, err := c.postgresCall(name, args)
 	if err != nil && own != nil && !slices.ContainsFunc(e.Args, hasCall) { // checking nested calls twice would take exponential time
 		return nil, nil
 	}
@@ -86,7 +86,7 @@ func postgresType(x *Expr) pg.Type {
 }
 
 // postgresCall checks a function or an operator of package pgfunc. The time zone is UTC.
-func postgresCall(name string, args []*Expr) (*Expr, error) {
+func (c *checker) postgresCall(name string, args []*Expr) (*Expr, error) {
 	var given []pg.Type
 	for _, x := range args {
 		given = append(given, postgresType(x))
@@ -97,7 +97,8 @@ func postgresCall(name string, args []*Expr) (*Expr, error) {
 		return nil, sqlerr.New(sqlerr.Arguments, nil, "%v", cmp.Or(err, errors.New(name+" cannot take a map or a struct")))
 	}
 	t := pgrow.StreamingType(resolved.Result, decimalType(name, args))
-	build := func(c *compiler, args []*Expr) eval { return buildPostgres(c, name, given, args, t) }
+	env := pg.Env{Random: function.Random, HyphenIsSign: c.HyphenIsSign}
+	build := func(c *compiler, args []*Expr) eval { return buildPostgres(c, new(env), name, given, args, t) }
 	e := &Expr{Type: t, args: args, build: build, varies: len(args) == 0 && name != "pi" || len(args) == 1 && name == "age"}
 	if !e.varies {
 		e = operation(t, build, args...)
@@ -106,8 +107,7 @@ func postgresCall(name string, args []*Expr) (*Expr, error) {
 	return e, nil
 }
 
-func buildPostgres(c *compiler, name string, given []pg.Type, args []*Expr, t *types.Type) eval {
-	env := &pg.Env{Random: function.Random}
+func buildPostgres(c *compiler, env *pg.Env, name string, given []pg.Type, args []*Expr, t *types.Type) eval {
 	call, evals := pgfunc.Builtin().Resolve(env, name, given), c.compileAll(args)
 	values, converted := make([]row.Value, len(args)), make([]any, len(args))
 	casts := make([]func(any) any, len(args))

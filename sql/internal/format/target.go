@@ -46,6 +46,8 @@ type Target struct {
 	// Inferred reports that nobody chose the types. With ExactIntegers, a DOUBLE must then keep the digits of a
 	// JSON number.
 	Inferred bool
+	// NullKey gives a NULL in the only key column an encoding. See nullkey.go.
+	NullKey bool
 }
 
 // Schema returns the schema that is generated for the columns.
@@ -103,7 +105,7 @@ func (t Target) unwrapped() bool { return t.Spec.Wrapping == Unwrapped && len(t.
 
 // HasBareNull reports whether a NULL in the only column is encoded as a null key or value.
 func (t Target) HasBareNull() bool {
-	return t.unwrapped() || t.Spec.Name == Kafka && len(t.Columns) == 1
+	return !t.NullKey && (t.unwrapped() || (t.Spec.Name == Kafka && len(t.Columns) == 1))
 }
 
 // generatedSchema returns the parsed schema of a format that uses no registry.
@@ -121,9 +123,7 @@ type (
 	writeFunc func(dst []byte, v row.Value) ([]byte, error)
 )
 
-// NewDecoder returns a decoder. used selects the columns to build; nil selects all. The decoder
-// checks the types of unused columns too, so that every query skips the same malformed records.
-func (t Target) NewDecoder(used []bool) (Decoder, error) {
+func (t Target) newDecoder(used []bool) (Decoder, error) {
 	if err := t.check(); err != nil {
 		return nil, err
 	}
@@ -255,8 +255,7 @@ func (s Spec) parse(registered Schema) (schema.Schema, error) {
 	return registered.Parse()
 }
 
-// NewEncoder returns an encoder. It contacts the registry when it encodes its first row.
-func (t Target) NewEncoder() (Encoder, error) {
+func (t Target) newEncoder() (Encoder, error) {
 	if err := t.check(); err != nil {
 		return nil, err
 	}

@@ -71,12 +71,29 @@ func constantKey() ([]Expr, []key) {
 	return []Expr{{expr.Const(row.Int(0), types.Int), "0"}}, []key{{constant: true}}
 }
 
+// keepsNulls reports whether NULL forms a group.
+func (p *planner) keepsNulls(r *relation, by []ast.Expr) bool {
+	if p.mode != Persistent {
+		return p.mode == PullStream || (p.standard && p.mode == Push)
+	}
+	if !p.followsDatabase() {
+		if len(by) > 0 {
+			p.noteDifference(nullGroup)
+		}
+		return false
+	}
+	// Records without a key are in any partition, so their group needs the topic that the user has declined.
+	repartitions := p.flag(nil, settingRepartition)
+	declined := repartitions != nil && !*repartitions
+	return !declined || r.node.Out().Table || !r.partitionedBy(by, false)
+}
+
 // aggregate plans GROUP BY, WINDOW and HAVING.
 func (p *planner) aggregate(b *block, res *result, g grouping) {
 	r, table := res.relation, res.node.Out().Table
 	p.checkGrouping(b, res, g)
 	p.materialize(r)
-	n := &Aggregate{Name: p.stateName("aggregate"), GroupBy: p.typedAll(r, g.by), KeepNulls: p.mode == PullStream || p.standard && p.mode == Push}
+	n := &Aggregate{Name: p.stateName("aggregate"), GroupBy: p.typedAll(r, g.by), KeepNulls: p.keepsNulls(r, g.by)}
 	n.Repartition = table || !r.partitionedBy(g.by, n.KeepNulls)
 	n.DropEmpty = table && len(g.by) > 0 && (r.derived || b.outer != nil || p.mode == PullStream || p.standard)
 	n.mentions, n.query = p.mentions(res.items, g), b.q
@@ -93,6 +110,9 @@ func (p *planner) aggregate(b *block, res *result, g grouping) {
 	}
 	if w := b.q.Window; w != nil {
 		n.Windows = p.windows(w, b.final)
+		if w.Grace == nil {
+			p.checkOrder(w, r.node)
+		}
 		shape.Window = n.Windows.inKey()
 		shape.Columns = append(shape.Columns, boundColumns()...)
 		computed[WindowStart], computed[WindowEnd] = shape.KeyLen, shape.KeyLen+1

@@ -33,7 +33,7 @@ func (p *planner) checkClock(r *relation, cond ast.Expr) {
 		remedy  = "to alert on silence, use WINDOW SESSION (…) with EMIT FINAL and the property WINDOW_IDLE; " +
 			"to filter by the current time, use a pull query"
 	)
-	p.clockFilter = sqlerr.New(sqlerr.Unsupported, cond, problem, r.text(cond)).Suggest(remedy)
+	p.hazard = sqlerr.New(sqlerr.Unsupported, cond, problem, r.text(cond)).Suggest(remedy)
 }
 
 // waitsForClock reports whether a condition may be meant to become true when a row is old enough. It excludes only

@@ -14,12 +14,14 @@ func TestDifferencesFromTheStandardRules(t *testing.T) {
 	const (
 		source = "CREATE STREAM s (k STRING KEY, t STRING, n INT, d DECIMAL(4,2), f DOUBLE, b BOOLEAN, a ARRAY<INT>) " +
 			"WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=1);"
-		null = "a comparison with NULL is false"
+		group = "a row whose grouping value is NULL belongs to no group"
+		null  = "a comparison with NULL is false"
 	)
 	for query, want := range map[string]string{
 		"n + 1, n / 2, a[1], CAST(n AS BIGINT) FROM s WHERE n > 1 AND b AND t LIKE 'a%'": "",
 		"CASE WHEN n = 1 OR t = 'a' THEN 1 END, UCASE(t) FROM s WHERE n IN (1, 2)":       "",
-		"COUNT(*), MAX(n) FROM s GROUP BY k HAVING COUNT(*) > 1":                         "",
+
+		"COUNT(*), MAX(n) FROM s GROUP BY k HAVING COUNT(*) > 1": "[" + group + "]",
 
 		"n FROM s WHERE b OR n = 1":          null,
 		"n FROM s WHERE n + 1 = 2 OR t = ''": null,

@@ -35,7 +35,8 @@ const (
 	Revision04 Revision = iota // also earlier releases
 	Revision05
 	// Revision06 repartitions the sources that no query writes. It treats a table's record without a key as a bad
-	// record, and also a date that does not exist. By the standard rules, it sets expr.Scope.NullConcat.
+	// record, and also a date that does not exist. By the standard rules, it sets expr.Scope.NullConcat, and NULL
+	// forms a group. It unsets expr.Scope.HyphenIsSign.
 	Revision06
 	Newest = Revision06
 )
@@ -154,7 +155,7 @@ type planner struct {
 	standard   bool // PostgreSQL's rules apply
 	keepsView  bool // see Query
 
-	clockFilter *sqlerr.Error            // see checkClock
+	hazard      *sqlerr.Error            // see Query
 	differences map[expr.Difference]bool // see Query
 }
 
@@ -238,6 +239,9 @@ func (p *planner) enabled(at ast.Node, name string) bool {
 func (p *planner) exactIntegers() bool {
 	return strings.EqualFold(p.Settings[settingExact], "true") && !p.Strict
 }
+
+// followsDatabase is the value of Query.FollowsDatabase.
+func (p *planner) followsDatabase() bool { return p.standard && p.Revision >= Revision06 }
 
 // stateName returns the name for the next store or repartition topic of a kind.
 func (p *planner) stateName(kind string) string {

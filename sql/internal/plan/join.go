@@ -97,6 +97,8 @@ func (p *planner) within(j *joining) JoinWindow {
 		w.GraceMs = foreverMs
 	default:
 		w.GraceMs, w.Eager = max(0, dayMs-2*w.BeforeMs), true
+		p.checkOrder(j.Join, j.left.node)
+		p.checkOrder(j.Join, j.right.node)
 	}
 	return w
 }
@@ -138,7 +140,7 @@ func (p *planner) align(j *joining) {
 		}
 	}
 	outer := j.Kind != ast.InnerJoin
-	if outer && j.node.Method == TableTable && slices.ContainsFunc(sides[:], func(r *relation) bool { return r.derived && r.place.like == nil }) {
+	if outer && j.node.Method == TableTable && slices.ContainsFunc(sides[:], (*relation).mayHaveNullKey) {
 		place = placement{keyed: true} // only the internal format can hold a key with NULL
 	}
 	windowed := p.Revision >= Revision05 && j.left.node.Out().Window.Type != catalog.NoWindow
@@ -158,6 +160,11 @@ func (p *planner) align(j *joining) {
 	j.node.LeftLike, j.node.RightLike = place.like, place.like
 	place.strays = outer && j.node.Method != TableTable
 	j.both.place, j.both.sourcePartitions = place, partitions
+}
+
+// mayHaveNullKey reports whether a table can have a row whose key the format of another source cannot hold.
+func (r *relation) mayHaveNullKey() bool {
+	return (r.derived && r.place.like == nil) || r.first.NullKey
 }
 
 // alignForeign prepares the sides of a foreign-key join. The join sends messages to the partitions

@@ -111,15 +111,55 @@ func (j *joining) reusesInexactKey() bool {
 }
 
 // checkReusedKey makes a join test its equalities if equal keys do not imply them. A join that
-// ksqlDB supports compares only the keys. So does a FULL JOIN of tables, which has one row per key.
+// ksqlDB supports compares only the keys, unless it follows a database. So does a FULL JOIN of tables, which has one
+// row per key.
 func (p *planner) checkReusedKey(j *joining) {
+	if j.Kind == ast.FullJoin && j.node.Method == TableTable {
+		p.checkLooseFullJoin(j)
+		return
+	}
 	extended := p.mode == PullStream || j.both.derived || len(j.on)+len(j.rest) > 1
-	if !extended || !j.reusesInexactKey() || j.Kind == ast.FullJoin && j.node.Method == TableTable {
+	needed := (extended && j.reusesInexactKey()) || (p.followsDatabase() && j.looseSide() != nil)
+	if !needed {
+		if j.looseSide() != nil {
+			p.noteDifference(looseKey)
+		}
 		return
 	}
 	for _, eq := range j.on {
 		j.rest = append(j.rest, eq.whole)
 	}
+}
+
+// looseSide returns an expression that the left side is keyed by, although an earlier outer join can set it to NULL.
+// It returns nil if there is none.
+func (j *joining) looseSide() ast.Expr {
+	compared := j.side(leftSide)
+	if !j.left.keyedBy(compared) {
+		return nil
+	}
+	for i, e := range compared {
+		if slices.Contains(j.left.keys[i].loose, ast.Format(e)) {
+			return e
+		}
+	}
+	return nil
+}
+
+func (p *planner) checkLooseFullJoin(j *joining) {
+	if e := j.looseSide(); e != nil {
+		p.noteLooseKey(e, "compare the column of the other side")
+	}
+}
+
+// noteLooseKey notes that an expression stands for the key of an outer join, where a database could have NULL.
+func (p *planner) noteLooseKey(e ast.Expr, remedy string) {
+	const problem = "%s would have the value of the join key, also where an outer join finds no row for it"
+	if !p.followsDatabase() {
+		p.noteDifference(looseKey)
+		return
+	}
+	p.hazard = sqlerr.New(sqlerr.JoinCondition, e, problem, ast.Format(e)).Suggest("%s", remedy)
 }
 
 // keys returns the expressions that denote the key of the result. In a FULL JOIN, neither side's
@@ -134,6 +174,10 @@ func (j *joining) keys() []key {
 		if j.left.keyedBy(j.side(leftSide)) {
 			earlier := j.left.keys[i]
 			k.equal = slices.Clone(earlier.equal)
+			k.loose = slices.Clone(earlier.loose)
+			if j.Kind == ast.RightJoin {
+				k.loose = append(k.loose, earlier.equal...)
+			}
 			k.names = slices.DeleteFunc(slices.Clone(earlier.names), func(name string) bool { return !slices.Contains(earlier.equal, name) })
 		}
 		for side, e := range eq.sides {
@@ -141,6 +185,9 @@ func (j *joining) keys() []key {
 			k.equal = append(k.equal, text)
 			if _, ok := e.(*ast.Column); ok && !slices.Contains(k.names, text) {
 				k.names = append(k.names, text)
+			}
+			if j.Kind != ast.InnerJoin && (j.Kind == ast.LeftJoin) == (side == rightSide) {
+				k.loose = append(k.loose, text)
 			}
 			if j.Kind == ast.InnerJoin || (j.Kind == ast.LeftJoin) == (side == leftSide) && (side == rightSide || !j.reusesInexactKey()) {
 				k.exact = append(k.exact, text)

@@ -36,6 +36,13 @@ func (p *planner) persistent(q *ast.Query, w properties, target string) written 
 	isKey := make([]bool, len(out.items))
 	free := p.flag(q, settingFreeKeys)
 	missing := out.chooseKey(isKey, free != nil && *free && !out.node.Out().Table)
+	for _, k := range out.keys {
+		for _, i := range out.selecting(k.loose) {
+			if isKey[i] {
+				p.noteLooseKey(out.items[i].expr, "select the other side's column as the key")
+			}
+		}
+	}
 	var named []item
 	for i, it := range out.items {
 		if it.starred && isBound(it.name) && out.node.Out().Window.Type != catalog.NoWindow {
@@ -150,6 +157,7 @@ func (p *planner) createAs(stmt *ast.CreateAs, text string) *Change {
 	var state *State
 	if s.Kind == catalog.Table {
 		state = p.keepResults(res)
+		s.NullKey = p.followsDatabase() && len(s.Schema.With(types.RoleKey)) == 1
 	}
 	sink := res.sink(s)
 	if i := s.Schema.Index(s.TimestampColumn); i >= 0 {

@@ -79,7 +79,11 @@ type Query struct {
 	// keepsView marks a query that was created in strict mode. It stores the input of a filter over a table
 	// instead of its results, because ksqlDB's tests expect no tombstone after a replacement of the filter.
 	keepsView bool
+	topics    map[string]TopicInfo // as they were when the query was created
 }
+
+// FollowsDatabase reports whether all standard rules apply. A query from before Revision06 has only some of them.
+func (q *Query) FollowsDatabase() bool { return q.Standard && q.Revision >= Revision06 }
 
 // Of returns the plan of a persistent query.
 func Of(q *catalog.Query) *Query { return q.Plan.(*Query) }
@@ -127,6 +131,7 @@ func (p *planner) newQuery(q *ast.Query, root Node) *Query {
 	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1}
 	out.StopOnAggregateError = p.Strict
 	out.Standard = p.standard
+	out.topics = p.facts.Topics
 	out.BadRecords = p.badRecords()
 	out.IgnoresMisplaced = p.Strict || p.mode != Persistent
 	out.ExactIntegers, out.Strict, out.Revision = p.exactIntegers(), p.Strict, p.Revision
@@ -151,8 +156,11 @@ func (p *planner) finish(at ast.Node, q *Query) {
 	}
 	pruneAll(q.Root)
 	p.checkVarying(at, q)
-	q.Hazard = cmp.Or(p.clockFilter, q.Hazard)
+	q.Hazard = cmp.Or(p.hazard, q.Hazard)
 	p.checkJoins(at, q)
+	if q.Mode == Persistent && p.Revision < Revision06 {
+		Walk(q.Root, p.noteEarlierRevision)
+	}
 	q.Differences = slices.Sorted(maps.Keys(p.differences))
 }
 

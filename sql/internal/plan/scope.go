@@ -57,6 +57,8 @@ type key struct {
 	equal []string
 	// exact holds the expressions that always equal the key.
 	exact []string
+	// loose holds the names that an outer join can set to NULL, although the key has a value.
+	loose []string
 	// constant marks a key that is the same in all rows.
 	constant bool
 }
@@ -193,7 +195,8 @@ func (p *planner) scope(r *relation) expr.Scope {
 	s := expr.Scope{
 		Functions: p.Functions, Types: p.Catalog.Type, Strict: p.Strict, Standard: p.standard, Exact: p.exactIntegers(),
 	}
-	if p.standard && p.Revision >= Revision06 {
+	s.HyphenIsSign = p.mode == Persistent && p.Revision < Revision06
+	if p.followsDatabase() {
 		s.Functions = s.Functions.ExactDates()
 		s.NullConcat = true
 	} else if p.mode == Persistent {

@@ -17,9 +17,15 @@ import (
 // Values holds properties by their canonical names.
 type Values map[string]string
 
+// fixed returns the settings that every new command stores, because their absence means an earlier behavior.
+func fixed() Values { return Values{Watermarks: "true", PushDown: "true"} }
+
+// IsFixed reports whether only a stored command can have another value for a setting.
+func IsFixed(name string) bool { return fixed()[name] != "" }
+
 // Of returns the values of a server, including the defaults.
 func Of(s *service.Settings) Values {
-	v := Values{}
+	v := fixed()
 	for _, row := range slices.Concat(sessionSettings(), serverSettings()) {
 		switch row.Kind {
 		case service.Text:
@@ -84,7 +90,7 @@ func (v Values) With(overrides Values) Values {
 
 // OfStatements returns the values that can affect a statement. They hold no secrets.
 func (v Values) OfStatements() Values {
-	some := Values{}
+	some := fixed()
 	for _, row := range sessionSettings() {
 		if value, ok := v[row.Name]; ok {
 			some[row.Name] = value

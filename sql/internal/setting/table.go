@@ -14,7 +14,6 @@ const (
 	StartGroup     = "moldau.sql.start.group"
 	StreamStart    = "moldau.sql.start.streams"
 	BadRecords     = "moldau.sql.bad.records"
-	Watermarks     = "moldau.sql.watermarks"
 	PartitionIdle  = "moldau.sql.partition.idle.ms"
 	JoinGrace      = "moldau.sql.join.grace.ms"
 	Repartition    = "moldau.sql.repartition.sources"
@@ -33,10 +32,15 @@ const (
 	AssertTopic    = "ksql.assert.topic.default.timeout.ms"
 	AssertSchema   = "ksql.assert.schema.default.timeout.ms"
 	Rules          = "moldau.sql.rules"
-	PushDown       = "moldau.sql.push.down.filters"
 	ExactIntegers  = "moldau.sql.exact.integers"
 	ExactResults   = "moldau.sql.exact.results"
 	VaryingKeys    = "moldau.sql.repartition.varying.keys"
+)
+
+// Names of the settings that only stored commands can have another value for. Version 0.5.0 let a session set them.
+const (
+	Watermarks = "moldau.sql.watermarks"
+	PushDown   = "moldau.sql.push.down.filters"
 )
 
 // Names of the properties of the server.
@@ -122,13 +126,11 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 		{Name: Rules, OneOf: []string{"", KsqlDBRules, StandardRules},
 			Doc: "Rules for NULL, division, aggregates and functions: standard or ksqldb. The default is standard, " +
 				"except in strict mode. A persistent query keeps the rules that it was created with."},
-		on(PushDown, "Whether conditions of WHERE on one stream are also applied before its joins. A persistent query keeps the value that it was created with."),
 		on(ExactIntegers, "Whether it is a failure if an integer cannot hold the fraction of a JSON number or an element in the cast of a container, or if a DOUBLE overflows. Dates such as 20240101 in JSON text, and Avro dates, are then never read as milliseconds. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
 		on(ExactResults, "Whether a statement is rejected if it could not retract the rows of a table, or if its stream-table join could differ after a backlog. With false, and in strict mode, it succeeds with a warning. With false, an aggregation or a ranking over a table also skips an update that it cannot write, instead of failing."),
 		{Name: "ksql.timestamp.throw.on.invalid", Kind: service.Bool, Default: "false",
 			Doc: "Whether a record without a valid timestamp also stops a query that skips bad records, " +
 				"or that has a dead letter topic."},
-		on(Watermarks, "Whether windows and joins wait for all partitions, so that a backlog makes no record late. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
 		{Name: PartitionIdle, Kind: service.Millis, Default: "30000", Doc: "How long a partition that was read to its end must stay silent before watermarks stop waiting for it. Its later records may be late."},
 		{Name: JoinGrace, Kind: service.Millis, Default: "3600000",
 			Doc: "How far the stream of a stream-table join may be out of order, unless a window of the query " +

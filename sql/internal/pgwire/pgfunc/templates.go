@@ -37,8 +37,10 @@ func defineTemplates(l Library) {
 		}
 		return parseNumberTemplate(a[1].(string)).format(c.Env.Cast(c.Args[0], pg.Numeric)(a[0]).(pg.Decimal))
 	})
-	l.Define("to_date(text, text) date", of2(func(text, template string) int64 { return scanTime(text, template).days() }))
-	l.Define("to_timestamp(text, text) timestamptz", func(c *Call, a []any) any { return scanTime(a[0].(string), a[1].(string)).instant(c.Env) })
+	l.Define("to_date(text, text) date", func(c *Call, a []any) any { return scanArguments(c, a).days() })
+	l.Define("to_timestamp(text, text) timestamptz", func(c *Call, a []any) any {
+		return scanArguments(c, a).instant(c.Env)
+	})
 }
 
 func unsupportedTemplate(part string) {

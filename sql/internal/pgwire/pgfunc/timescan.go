@@ -17,10 +17,45 @@ func isSeparator(r rune) bool {
 	return r < unicode.MaxASCII && !unicode.IsLetter(r) && !unicode.IsDigit(r)
 }
 
+// scanArguments parses the text of a call with its template.
+func scanArguments(c *Call, a []any) scanned {
+	text, template := a[0].(string), a[1].(string)
+	scan := scanTime
+	if c.Env.HyphenIsSign {
+		scan = scanStored
+	}
+	fields, rest, valid := scan(text, template)
+	if !valid || strings.TrimSpace(rest) != "" {
+		pg.Failf(pg.CodeTimeFormat, "%.50q does not match the template", text)
+	}
+	return fields
+}
+
+// scanStored is scanTime for pg.Env.HyphenIsSign.
+func scanStored(text, template string) (fields scanned, rest string, valid bool) {
+	fields, rest, valid = scanned{}, text, true
+	for template != "" && valid && rest != "" {
+		var f field
+		f, template = cutField(template)
+		rest = strings.TrimLeft(rest, " ")
+		beforeZone := strings.HasPrefix(strings.ToUpper(strings.TrimLeft(template, " ")), "TZH")
+		switch {
+		case f.name != "":
+			rest, valid = fields.read(f, rest, template)
+		case strings.TrimFunc(f.written, isSeparator) != "":
+			rest, valid = strings.CutPrefix(rest, strings.TrimLeft(f.written, " "))
+		case rest == "", beforeZone && strings.ContainsAny(rest[:1], "+-"):
+		case isSeparator(rune(rest[0])):
+			rest = rest[1:]
+		}
+	}
+	return fields, rest, valid
+}
+
 // scanTime parses a time. As in PostgreSQL, a separator matches any other, and the text may end early. Unlike
 // PostgreSQL, it skips no letters or digits that the template does not have.
-func scanTime(text, template string) scanned {
-	fields, rest, valid := scanned{}, text, true
+func scanTime(text, template string) (fields scanned, rest string, valid bool) {
+	fields, rest, valid = scanned{}, text, true
 	surplus := 0 // the skipped spaces and separators that the template does not account for
 	skipSpaces := func() {
 		trimmed := strings.TrimLeft(rest, " ")
@@ -48,10 +83,7 @@ func scanTime(text, template string) scanned {
 			surplus--
 		}
 	}
-	if !valid || strings.TrimSpace(rest) != "" {
-		pg.Failf(pg.CodeTimeFormat, "%.50q does not match the template", text)
-	}
-	return fields
+	return fields, rest, valid
 }
 
 // read reads a field, and returns the rest of the text.

@@ -30,6 +30,9 @@ type Env struct {
 	Random func() float64
 	// Find returns the object with a name, given as a string, or with an OID.
 	Find func(class Type, key any) Object
+	// HyphenIsSign makes to_timestamp take each hyphen before TZH as a sign, as version 0.5.0 did. Stored queries
+	// keep the results of their functions.
+	HyphenIsSign bool
 }
 
 // Location returns the session's time zone.
