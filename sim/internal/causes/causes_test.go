@@ -135,6 +135,19 @@ func (s *script) respond(req *kmsg.ProduceRequest, code kafka.ErrorCode) {
 	s.exchange(req, &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(code)}}}}})
 }
 
+// overtake fails a producer's first batch, accepts the second on the given connection, and rejects the first.
+func (s *script) overtake(version int16, conn *Conn) {
+	s.Trace("n1", "paused")
+	s.respond(batch(7, 0), kafka.ErrNotLeaderOrFollower)
+	s.conn = conn
+	second := batch(7, 1)
+	second.Version = version
+	s.respond(second, kafka.ErrNone)
+	s.know(1)
+	s.wait(time.Millisecond)
+	s.respond(batch(7, 0), kafka.ErrOutOfOrderSequenceNumber)
+}
+
 func (s *script) produce(code kafka.ErrorCode) { s.respond(batch(-1, -1), code) }
 
 func (s *script) writeMarker(client string, code kafka.ErrorCode) {
@@ -382,6 +395,12 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 		"no-cause: predecessor that was appended without a response": func(s *script, caused bool) {
 			s.know(choose[int32](caused, 3, 4))
 			s.respond(batch(7, 5), kafka.ErrOutOfOrderSequenceNumber)
+		},
+		"no-cause: first batch overtaken with a new version": func(s *script, caused bool) {
+			s.overtake(choose[int16](caused, 7, 8), s.Dial("c1", "n1:9092"))
+		},
+		"no-cause: first batch overtaken on its connection": func(s *script, caused bool) {
+			s.overtake(7, choose(caused, s.Dial("c1", "n1:9092"), s.conn))
 		},
 		"no-cause: unconfirmed leader without a gap": func(s *script, caused bool) {
 			s.know(choose[int32](caused, 3, 4))

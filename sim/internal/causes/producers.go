@@ -20,6 +20,9 @@ const (
 	offsetCommitAdds = 5
 )
 
+// produceKeepsOrder is the first version whose batches never overtake a producer's first one.
+const produceKeepsOrder = 8
+
 // batchFor returns the first batch of a Produce request for a partition.
 func (x *exchange) batchFor(p part) (b kmsg.RecordBatch, ok bool) {
 	it, ok := x.itemOf(p)
@@ -112,6 +115,24 @@ func predecessorInDoubt(f *failure) bool {
 	}
 	_, lost := f.latestLoss()
 	return lost || f.acknowledgedBefore(noNode) == nil || deposed(f) || configured("producer.id.expiration.ms")(f)
+}
+
+// overtaken holds for a producer's first batch if a later one has overtaken it with an old version (ADR 0129).
+func overtaken(f *failure) bool {
+	return f.since(0, f.byKey[kmsg.Produce], f.ownBatch(func(x *exchange, other, own *kmsg.RecordBatch) bool {
+		if x.version >= produceKeepsOrder || own.FirstSequence != 0 {
+			return false
+		}
+		return other.ProducerEpoch == own.ProducerEpoch && other.FirstSequence > 0 && f.failedElsewhere(x)
+	}))
+}
+
+// failedElsewhere reports whether the batch has failed on another connection than the later request.
+func (f *failure) failedElsewhere(later *exchange) bool {
+	return f.since(0, f.byKey[kmsg.Produce], f.ownBatch(func(x *exchange, other, own *kmsg.RecordBatch) bool {
+		same := other.ProducerEpoch == own.ProducerEpoch && other.FirstSequence == own.FirstSequence
+		return same && x.conn != later.conn && x.sent <= later.sent && !x.okFor(f.part)
+	}))
 }
 
 // batchesLost holds if an election may have removed batches of the producer. It ends when the leader acknowledges

@@ -75,7 +75,7 @@ func rules() []rule {
 	storage := anyOf(nodeDiskFailed, replicaCorrupted, unopened, allOf(remote, anyOf(storeReadFailed, nodeStalled, rootReplaced)), nodeDown, ringOutdated)
 	coordinatorFailed := ofLog(peersFailed, underMinISR, replicaCorrupted, queueFull)
 	staleState := anyOf(ofLog(deposed), stateLost)
-	gap := anyOf(allOf(outOfSequence, predecessorInDoubt), markerLost)
+	gap := anyOf(allOf(outOfSequence, anyOf(predecessorInDoubt, overtaken)), markerLost)
 	return []rule{
 		// Connections.
 		{codes{unreachable}, nil, anyOf(nodeDown, exiting, clientCutOff, clientDelayed, sentAway)},
