@@ -30,7 +30,9 @@ var (
 const (
 	// seedsPerDeployment is how many queries and applications run concurrently.
 	seedsPerDeployment = 50
-	phaseTimeout       = 2 * time.Minute
+	// concurrentStarts limits the queries that are being created, because a statement waits only 30 s for the others.
+	concurrentStarts = 8
+	phaseTimeout     = 2 * time.Minute
 	// lagMax limits how long a slow producer is silent. After 30 s, its records may be late.
 	lagMax = 10 * time.Second
 )
@@ -47,7 +49,7 @@ const (
 // TestDefaults runs generated queries and Streams topologies without any property, and compares their results with
 // those of PostgreSQL. See the package documentation.
 func TestDefaults(t *testing.T) {
-	chosen := "4-12"
+	chosen := "1-8"
 	if peer.HeavyEnabled() {
 		chosen = "1-300"
 	}
@@ -109,17 +111,23 @@ func (d *deployment) runAll(scenarios []*scenario, kind outage) {
 	for _, s := range scenarios {
 		runs = append(runs, &run{scenario: s, deployment: d, ends: map[string]int64{}})
 	}
-	phase := func(name string, f func(*run, context.Context) error) {
+	limited := func(limit int, name string, f func(*run, context.Context) error) {
 		began := time.Now()
 		defer func() { d.t.Logf("%s: %.1f s", name, time.Since(began).Seconds()) }()
 		var all sync.WaitGroup
+		slots := make(chan struct{}, limit)
 		for _, r := range runs {
-			all.Go(func() { r.step(name, f) })
+			slots <- struct{}{}
+			all.Go(func() {
+				r.step(name, f)
+				<-slots
+			})
 		}
 		all.Wait()
 	}
-	phase("declare", (*run).declare)
-	phase("first half", (*run).firstHalf)
+	phase := func(name string, f func(*run, context.Context) error) { limited(len(runs), name, f) }
+	limited(concurrentStarts, "declare", (*run).declare)
+	limited(concurrentStarts, "first half", (*run).firstHalf)
 	if kind == noOutage {
 		phase("second half", (*run).secondHalf)
 	} else {
@@ -352,7 +360,8 @@ func (r *run) passBadRecord(ctx context.Context) error {
 	}
 	var s status
 	err := wait.Until(ctx, func() (err error) {
-		done := r.committed(ctx) == nil
+		// An application can commit an input record before it decodes it, behind a repartition topic.
+		done := r.topology == nil && r.committed(ctx) == nil
 		s, err = r.status(ctx)
 		if err == nil && s.Error == "" && done {
 			return wait.Abort(errors.New("it has passed a bad record without stopping"))
