@@ -11,12 +11,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
-	"github.com/moldau/moldau/internal/security/denial"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/registry/compat"
 	"github.com/moldau/moldau/registry/internal/api"
@@ -143,7 +142,7 @@ func run(ctx context.Context, h *service.Host) error {
 	}
 	return h.Serve(ctx, api.New(api.Config{
 		Store: state, Core: r, HTTP: h.Peers(), Logger: h.Logger, ClusterID: clusterID, GroupID: group,
-		Permitted: permittedSubjects,
+		Subjects: service.Resources{Topic: journal.topic, Prefix: tenant.SubjectTopicPrefix},
 	}))
 }
 
@@ -236,26 +235,4 @@ func (r *registry) join(ctx context.Context, all *sync.WaitGroup, group string) 
 		}
 	})
 	return nil
-}
-
-// May implements api.Core. Reading schemas requires the Read permission on the schemas topic, and
-// changing them requires Write.
-func (r *registry) May(ctx context.Context, change bool) error {
-	caller := service.CallerOf(ctx)
-	if caller == nil {
-		return nil
-	}
-	operation := kmsg.ACLOperationRead
-	if change {
-		operation = kmsg.ACLOperationWrite
-	}
-	may, err := caller.May(ctx, operation, r.journal.topic)
-	if err == nil && !may {
-		missing := denial.Permission{User: caller.Name, Operation: acl.Operation(operation), Resource: acl.Topic, Name: r.journal.topic}
-		return &store.Error{Code: 40301, Message: missing.NotAuthorized()}
-	}
-	if err != nil {
-		err = errors.Join(errors.New("check the caller's permissions"), err)
-	}
-	return err
 }

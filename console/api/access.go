@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/security/servicestate"
 )
 
 const aclsDisabled = "ACLs are disabled on this cluster, so every operation is allowed. Set authorizer.class.name to enable them."
@@ -170,7 +171,22 @@ func addRule(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.checkExposure([]acl.Rule{parsed}); err != nil {
+		return nil, err
+	}
 	return nil, r.admin().CreateACLs(r.Context(), []acl.Rule{parsed})
+}
+
+// checkExposure rejects ACLs that expose the state of a service, unless the request confirms that.
+func (r *request) checkExposure(rules []acl.Rule) error {
+	if r.URL.Query().Get(servicestate.Flag) == "true" {
+		return nil
+	}
+	err := r.admin().ServiceState(r.Context()).Check(rules)
+	if err != nil {
+		return badRequest(err.Error() + "; use narrower names, or select \"Expose the state of services\"")
+	}
+	return nil
 }
 
 func removeRule(r *request) (any, error) {

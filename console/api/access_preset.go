@@ -29,6 +29,9 @@ func grantPreset(r *request) (any, error) {
 		Principal: r.about, Host: acl.Everything, Produce: params.Produce, Consume: params.Consume,
 		Groups: params.Groups, TransactionalIDs: params.TransactionalIDs, Prefixed: params.Prefixed,
 	})
+	if err == nil {
+		err = r.checkExposure(granted)
+	}
 	if err == nil && r.URL.Query().Get("dry") == "" {
 		err = r.admin().CreateACLs(r.Context(), granted)
 	}
@@ -39,7 +42,7 @@ func grantPreset(r *request) (any, error) {
 	for _, one := range granted {
 		list = append(list, newRule(one))
 	}
-	return map[string]any{"rules": list, "warnings": orEmpty(aclpreset.Warnings(granted))}, err
+	return map[string]any{"rules": list}, err
 }
 
 // presetRules validates an application, and returns its ACLs. As with `moldau user create`, a user who

@@ -3,16 +3,15 @@ package api
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"io"
 	"net/http"
 	"net/url"
 	"path"
 	"strings"
-)
 
-// definitionBytesMax is how much of a request is searched for the name of a new connector.
-const definitionBytesMax = 1 << 20
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
+	"github.com/moldau/moldau/internal/service"
+)
 
 // proxiedChanges describes the requests to other services. The first * is the name of the resource.
 var proxiedChanges = [...]struct{ pattern, did string }{
@@ -48,13 +47,13 @@ func describeProxied(r *http.Request, below, of string) (did, what string) {
 	return "changed " + of + " (" + r.Method + ")", what
 }
 
-// peekConnectorName returns the name in a connector definition, and leaves the body readable.
+// peekConnectorName returns the name that the worker finds in a connector definition, and leaves the body readable.
 func peekConnectorName(r *http.Request) string {
-	var read bytes.Buffer
-	var definition struct{ Name string }
-	_ = json.NewDecoder(io.TeeReader(io.LimitReader(r.Body, definitionBytesMax), &read)).Decode(&definition) // the worker reports an invalid body
-	r.Body = io.NopCloser(io.MultiReader(&read, r.Body))
+	data, _ := io.ReadAll(r.Body) // the server limits the size, and the forwarded request gets the same error
+	r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(data), r.Body))
+	var definition connectclient.Definition
+	_ = service.DecodeBody(data, &definition, service.FirstValue) // the worker reports an invalid body
 	const nameBytesMax = 1000
-	name := strings.TrimSpace(definition.Name)
+	name := definition.ConnectorName()
 	return cmp.Or(name[:min(len(name), nameBytesMax)], "(no name)")
 }

@@ -482,13 +482,12 @@ func errorText(err error) string {
 
 // body decodes the JSON body of a request.
 func body(r *request, into any) error {
-	d := json.NewDecoder(r.Body)
-	d.DisallowUnknownFields()
-	if err := d.Decode(into); err != nil {
-		return badRequest("invalid request: " + err.Error())
+	data, err := io.ReadAll(r.Body)
+	if err == nil {
+		err = service.DecodeBody(data, into, service.KnownMembers)
 	}
-	if _, err := d.Token(); err != io.EOF {
-		return badRequest("invalid request: the body has more than one JSON value")
+	if err != nil {
+		return badRequest("invalid request: " + err.Error())
 	}
 	return nil
 }

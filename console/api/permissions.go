@@ -12,6 +12,9 @@ import (
 	"github.com/moldau/moldau/internal/service"
 )
 
+// connectorPrefix precedes a connector in the topic name whose ACLs apply to it, with the default config topic.
+const connectorPrefix = "connect-configs/"
+
 // permissionList tells the pages which actions they should not offer. It enforces nothing.
 type permissionList struct {
 	// Denied has entries such as topic:delete. An operation whose permission is unknown has no entry.
@@ -21,7 +24,7 @@ type permissionList struct {
 }
 
 // permissions returns the caller's denied operations on the cluster, on the topics that protect the
-// services, and on the topic, group or subject that the query names.
+// services, and on the topic, group, subject or connector that the query names.
 func permissions(r *request) (any, error) {
 	caller := service.CallerOf(r.Context())
 	list := permissionList{Denied: []string{}, ReadOnly: caller != nil && !r.cluster.Signed}
@@ -38,8 +41,12 @@ func permissions(r *request) (any, error) {
 	resources := []resource{
 		{"cluster", acl.Cluster, acl.ClusterName}, {"all-topics", acl.Topic, acl.Everything}, {"mirrors", acl.Topic, mirrorinfo.Topic},
 		{"schemas", acl.Topic, "_schemas"}, {"connectors", acl.Topic, "connect-configs"},
+		{"all-subjects", acl.Topic, tenant.SubjectTopicPrefix}, {"all-connectors", acl.Topic, connectorPrefix},
 	}
-	for _, named := range []resource{{"topic", acl.Topic, ""}, {"group", acl.Group, ""}, {"subject", acl.Topic, tenant.SubjectTopicPrefix}} {
+	for _, named := range []resource{
+		{"topic", acl.Topic, ""}, {"group", acl.Group, ""},
+		{"subject", acl.Topic, tenant.SubjectTopicPrefix}, {"connector", acl.Topic, connectorPrefix},
+	} {
 		if name := r.URL.Query().Get(named.label); name != "" {
 			named.name += name
 			resources = append(resources, named)

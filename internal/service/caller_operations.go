@@ -114,11 +114,12 @@ func (c *Caller) fetchOperations(ctx context.Context, topics []string) (map[stri
 	return granted, nil
 }
 
-// ForgetOperations makes the next call of May query the cluster again.
+// ForgetOperations makes the next call of May or MayDescribeCluster query the cluster again.
 func (c *Caller) ForgetOperations() {
 	if c == nil {
 		return
 	}
+	c.describesCluster.Store(nil)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.operations = nil

@@ -39,6 +39,8 @@
 //     dies, so a stopping service can still leave its groups. Clients from Host.Client use Life and
 //     are closed after Run returns.
 //   - Use Host.Peers for requests to other instances, and Host.HTTP for other systems.
+//   - Decode a request once, with DecodeBody, and authorize the decoded value. Use Resources for the objects in
+//     a state topic, so that callers need no access to that topic.
 //   - Call Audit for each request that changes something, and add each route to
 //     tests/security/testdata/routes.txt.
 //   - Give a security setting of the replaced system the kind Unsupported if it is not enforced.

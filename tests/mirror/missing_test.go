@@ -75,7 +75,8 @@ func TestServicesAwaitTheirDeletedTopics(t *testing.T) {
 		user, address := s.command[0], ports.Address(t)
 		c.addUser(user)
 		for _, rule := range s.acls {
-			moldau(t, append(strings.Fields("acl add --allow "+user+" --operation "+rule), admin...)...)
+			command := "acl add --expose-service-state --allow " + user + " --operation " + rule
+			moldau(t, append(strings.Fields(command), admin...)...)
 		}
 		sets := append(s.sets, strings.Split(strings.TrimSpace(login("", user)), "\r\n")...)
 		stop(t, node.StartService(t, user, c.address, sets...))

@@ -244,7 +244,7 @@ func (p *production) checkApplication() {
 	p.expect("moldau schema register payroll-value string.avsc"+as, false, "moldau acl add --allow shop --operation write --topic _schemas/payroll-value")
 	p.expect("echo x | moldau produce payroll"+as, false, "authorized")
 	p.expect("moldau consume orders --group other -n 1"+as, false, "authorized")
-	p.expect("moldau connector list"+as, false, "moldau acl add --allow shop --operation read --topic connect-configs")
+	p.expect("moldau connector list"+as, false, "--allow shop --operation read --topic connect-configs/ --prefixed")
 	p.expect("moldau user create shop --produce orders", false, "already exists")
 	p.expect("moldau user create audit --consume orders --client librdkafka >audit.properties && kcat -F audit.properties -G audit -X auto.offset.reset=earliest -c 1 -q orders", true, "ann")
 	writeFile(p.t, filepath.Join(p.dir, "denied.properties"), "name=denied\nconnector.class=file-sink\ntopics=orders\nfile=/var/lib/moldau/denied.txt\n")

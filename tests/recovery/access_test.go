@@ -37,7 +37,7 @@ func (c *site) requireDenied(line, request string) {
 	c.Helper()
 	password := filepath.Join(c.dir, "password")
 	c.run("moldau user set guest --new-password-file " + password)
-	c.run("moldau acl add --allow guest --operation all --topic '*' --group '*'")
+	c.run("moldau acl add --allow guest --operation all --topic '*' --group '*' --expose-service-state")
 	c.run("moldau acl add --allow guest --operation describe,describe-configs --cluster")
 	c.contains(c.fail(fmt.Sprintf("%s -b %s --user guest --password-file %s", line, c.hosts[0].guest, password)), "CLUSTER_AUTHORIZATION_FAILED")
 	c.requireAudited("User:guest", request, false)

@@ -44,7 +44,7 @@ func startOAuthNode(t *testing.T, provider *idp, set ...string) *stack {
 func startWithGroupACLs(t *testing.T, provider *idp) *stack {
 	s := startOAuthNode(t, provider, groupsClaim)
 	s.moldau("topic", "create", "orders")
-	s.moldau("apply", "-f", s.file("acls.yaml", `
+	s.moldau("apply", "--expose-service-state", "-f", s.file("acls.yaml", `
 apiVersion: kafka.moldau.io/v1
 kind: KafkaACL
 metadata: {name: ops}

@@ -65,7 +65,7 @@ func TestPlantedSecretsStayHidden(t *testing.T) {
 		})
 	s.setUser("reader", passwordOf("reader"))
 	s.moldau("acl", "add", "--allow", "reader", "--operation", "read,describe-configs", "--topic", "orders")
-	s.moldau("acl", "add", "--allow", "reader", "--operation", "read", "--topic", "connect-configs")
+	s.moldau("acl", "add", "--allow", "reader", "--operation", "read", "--topic", "connect-configs/", "--prefixed")
 	s.moldau("acl", "add", "--allow", "reader", "--operation", "describe,describe-configs", "--cluster")
 	s.moldau("acl", "add", "--allow", "moldau-connect-1", "--operation", "read", "--topic", "orders")
 	s.moldau("topic", "create", "orders", "-p", "1")

@@ -64,7 +64,7 @@ func (c *company) createUsers(s *site, acls map[string][]string) {
 		c.writeFile(user+".password", password(user))
 		c.run(s, fmt.Sprintf("moldau user set %s --new-password-file %[1]s.password", user))
 		for _, acl := range acls[user] {
-			c.run(s, "moldau acl add --allow "+user+" --operation "+acl)
+			c.run(s, "moldau acl add --expose-service-state --allow "+user+" --operation "+acl)
 		}
 	}
 }

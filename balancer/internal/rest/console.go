@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"encoding/json"
+	"io"
 	"net/http"
 
 	"github.com/moldau/moldau/balancer/internal/engine"
@@ -103,7 +104,11 @@ func (s *server) execute(r *http.Request) (any, error) {
 		return nil, err
 	}
 	var seen struct{ Kind policy.Kind }
-	if err := json.NewDecoder(r.Body).Decode(&seen); err != nil {
+	data, err := io.ReadAll(r.Body)
+	if err == nil {
+		err = service.DecodeBody(data, &seen, service.FirstValue)
+	}
+	if err != nil {
 		return nil, badRequest("invalid request body: %v", err)
 	}
 	if _, err := s.engine.State(r.Context()); err != nil {

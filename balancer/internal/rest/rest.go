@@ -110,6 +110,7 @@ func statusOf(err error) int {
 func authorize(ctx context.Context, operation acl.Operation, may func(*service.Caller, context.Context) (bool, error)) error {
 	allowed, err := may(service.CallerOf(ctx), ctx)
 	if err == nil && !allowed {
+		service.CallerOf(ctx).ForgetOperations() // the advised grant then applies to the next request
 		missing := denial.Permission{User: service.CallerOf(ctx).Name, Operation: operation, Resource: acl.Cluster}
 		err = &statusError{http.StatusForbidden, "access denied: " + missing.Missing()}
 	}

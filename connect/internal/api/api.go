@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,13 +10,10 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/internal/herder"
 	"github.com/moldau/moldau/connect/internal/loglevel"
 	"github.com/moldau/moldau/connect/internal/monitor"
-	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/internal/service"
 )
 
@@ -34,7 +30,8 @@ type Config struct {
 
 type api struct {
 	Config
-	mux *http.ServeMux
+	mux    *http.ServeMux
+	access service.Connectors
 }
 
 // forwardedHeader marks a request that another worker has forwarded.
@@ -49,38 +46,36 @@ func New(c Config) http.Handler {
 	if c.Monitor == nil {
 		c.Monitor = monitor.New(c.Herder)
 	}
-	a := &api{Config: c, mux: http.NewServeMux()}
-	a.route("GET /{$}", a.root)
-	a.route("GET /health", func(*http.Request) (int, any, error) {
-		return http.StatusOK, map[string]string{"status": "healthy", "message": "Worker has completed startup and is ready to handle requests."}, nil
-	})
-	a.route("GET /connectors", a.list)
-	a.route("POST /connectors", a.create)
-	a.route("GET /connectors/{name}", a.info)
-	a.route("DELETE /connectors/{name}", a.remove)
-	a.route("GET /connectors/{name}/config", a.config)
-	a.route("PUT /connectors/{name}/config", a.putConfig)
-	a.route("PATCH /connectors/{name}/config", a.patchConfig)
-	a.route("GET /connectors/{name}/status", a.status)
-	a.route("POST /connectors/{name}/restart", a.restart)
-	a.route("PUT /connectors/{name}/pause", a.target)
-	a.route("PUT /connectors/{name}/resume", a.target)
-	a.route("PUT /connectors/{name}/stop", a.target)
-	a.route("GET /connectors/{name}/tasks", a.tasks)
-	a.route("GET /connectors/{name}/tasks/{task}/status", a.taskStatus)
-	a.route("POST /connectors/{name}/tasks/{task}/restart", a.restartTask)
-	a.route("GET /connectors/{name}/metrics", a.metrics)
-	a.route("GET /connectors/{name}/topics", a.topics)
-	a.route("PUT /connectors/{name}/topics/reset", a.resetTopics)
-	a.route("GET /connectors/{name}/offsets", a.offsets)
-	a.route("PATCH /connectors/{name}/offsets", a.alterOffsets)
-	a.route("DELETE /connectors/{name}/offsets", a.resetOffsets)
-	a.route("GET /connector-plugins", a.plugins)
-	a.route("GET /connector-plugins/{plugin}/config", a.pluginConfig)
-	a.route("PUT /connector-plugins/{plugin}/config/validate", a.validate)
-	a.route("GET /admin/loggers", a.loggers)
-	a.route("GET /admin/loggers/{logger}", a.logger)
-	a.route("PUT /admin/loggers/{logger}", a.setLevel)
+	a := &api{Config: c, mux: http.NewServeMux(), access: service.ConnectorsOf(c.Herder.Configs.Topic)}
+	a.route("GET /{$}", a.requires(acl.Read, a.root))
+	a.route("GET /health", a.requires(acl.Read, health))
+	a.route("GET /connectors", a.admitList)
+	a.route("POST /connectors", a.admitCreate)
+	a.route("GET /connectors/{name}", a.requires(acl.Read, a.info))
+	a.route("DELETE /connectors/{name}", a.requires(acl.Delete, a.remove))
+	a.route("GET /connectors/{name}/config", a.requires(acl.Read, a.config))
+	a.route("PUT /connectors/{name}/config", a.admitPut)
+	a.route("PATCH /connectors/{name}/config", a.admitPatch)
+	a.route("GET /connectors/{name}/status", a.requires(acl.Read, a.status))
+	a.route("POST /connectors/{name}/restart", a.requires(acl.Alter, a.restart))
+	a.route("PUT /connectors/{name}/pause", a.requires(acl.Alter, a.target))
+	a.route("PUT /connectors/{name}/resume", a.requires(acl.Alter, a.target))
+	a.route("PUT /connectors/{name}/stop", a.requires(acl.Alter, a.target))
+	a.route("GET /connectors/{name}/tasks", a.requires(acl.Read, a.tasks))
+	a.route("GET /connectors/{name}/tasks/{task}/status", a.requires(acl.Read, a.taskStatus))
+	a.route("POST /connectors/{name}/tasks/{task}/restart", a.requires(acl.Alter, a.restartTask))
+	a.route("GET /connectors/{name}/metrics", a.requires(acl.Read, a.metrics))
+	a.route("GET /connectors/{name}/topics", a.requires(acl.Read, a.topics))
+	a.route("PUT /connectors/{name}/topics/reset", a.requires(acl.Alter, a.resetTopics))
+	a.route("GET /connectors/{name}/offsets", a.requires(acl.Read, a.offsets))
+	a.route("PATCH /connectors/{name}/offsets", a.requires(acl.Alter, a.alterOffsets))
+	a.route("DELETE /connectors/{name}/offsets", a.requires(acl.Alter, a.resetOffsets))
+	a.route("GET /connector-plugins", anyCaller(a.plugins))
+	a.route("GET /connector-plugins/{plugin}/config", anyCaller(a.pluginConfig))
+	a.route("PUT /connector-plugins/{plugin}/config/validate", a.admitValidation)
+	a.route("GET /admin/loggers", a.requires(acl.Read, a.loggers))
+	a.route("GET /admin/loggers/{logger}", a.requires(acl.Read, a.logger))
+	a.route("PUT /admin/loggers/{logger}", a.requires(acl.Alter, a.setLevel))
 	a.mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		service.Refuse(w, http.StatusNotFound, http.StatusNotFound, "HTTP 404 Not Found")
 	})
@@ -91,16 +86,17 @@ func New(c Config) http.Handler {
 // no body.
 type handler func(r *http.Request) (status int, body any, err error)
 
-func (a *api) route(pattern string, h handler) {
+func (a *api) route(pattern string, admit admission) {
 	reads := strings.HasPrefix(pattern, "GET ")
-	here := reads || strings.Contains(pattern, "/validate") // validation changes nothing, but sends secrets to the servers named in the request
+	here := reads || strings.Contains(pattern, "/validate") // validation changes nothing
 	levels := strings.Contains(pattern, "/admin/loggers")
 	serve := func(w http.ResponseWriter, r *http.Request) {
 		r.Pattern = pattern // the same route in metrics, with or without a trailing slash
 		if !reads && !strings.Contains(pattern, "/validate") {
 			auditChange(r, r.PathValue("name"))
 		}
-		if err := a.authorize(r.Context(), !reads); err != nil {
+		h, err := admit(r)
+		if err != nil {
 			a.writeError(w, err)
 			return
 		}
@@ -111,8 +107,8 @@ func (a *api) route(pattern string, h handler) {
 			}
 		}
 		status, body, err := h(r)
-		if err == nil && reads && a.authorize(r.Context(), true) != nil {
-			body, err = a.masked(body)
+		if err == nil && body != nil {
+			body, err = a.masked(r.Context(), body)
 		}
 		if err != nil {
 			a.writeError(w, err)
@@ -135,6 +131,9 @@ func (a *api) route(pattern string, h handler) {
 }
 
 func (a *api) writeError(w http.ResponseWriter, err error) {
+	if errors.As(err, new(*service.DeniedError)) || errors.Is(err, service.ErrUnlistedTopics) {
+		err = statusError(http.StatusForbidden, "%v", err)
+	}
 	var known *herder.Error
 	if errors.As(err, &known) {
 		service.Refuse(w, known.Status, known.Status, known.Message)
@@ -145,25 +144,6 @@ func (a *api) writeError(w http.ResponseWriter, err error) {
 
 func statusError(status int, format string, args ...any) error {
 	return &herder.Error{Status: status, Message: fmt.Sprintf(format, args...)}
-}
-
-// authorize checks the caller's ACLs with the cluster. Read on the config topic allows viewing
-// connectors, and Write allows changing them.
-func (a *api) authorize(ctx context.Context, change bool) error {
-	caller := service.CallerOf(ctx)
-	if caller == nil {
-		return nil
-	}
-	operation := kmsg.ACLOperationRead
-	if change {
-		operation = kmsg.ACLOperationWrite
-	}
-	may, err := caller.May(ctx, operation, a.Herder.Configs.Topic)
-	if err == nil && !may {
-		missing := denial.Permission{User: caller.Name, Operation: acl.Operation(operation), Resource: acl.Topic, Name: a.Herder.Configs.Topic}
-		return statusError(http.StatusForbidden, "%s", missing.NotAuthorized())
-	}
-	return err
 }
 
 // forward proxies a request to the leader.
@@ -190,12 +170,9 @@ func (a *api) forward(w http.ResponseWriter, r *http.Request, to string) {
 	proxy.ServeHTTP(w, r)
 }
 
-// read decodes a JSON request body.
-func read(r *http.Request, into any) error {
-	if err := json.NewDecoder(r.Body).Decode(into); err != nil {
-		return statusError(http.StatusBadRequest, "invalid request body: %v", err)
-	}
-	return nil
+func health(*http.Request) (int, any, error) {
+	const message = "Worker has completed startup and is ready to handle requests."
+	return http.StatusOK, map[string]string{"status": "healthy", "message": message}, nil
 }
 
 func (a *api) root(*http.Request) (int, any, error) {

@@ -1,9 +1,6 @@
 package api
 
 import (
-	"encoding/json"
-	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -12,6 +9,7 @@ import (
 	"github.com/moldau/moldau/connect/internal/herder"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
 )
 
 // taskID is the JSON form of a task ID.
@@ -76,14 +74,21 @@ func (a *api) statusOf(c *herder.Connector) statusInfo {
 	return out
 }
 
-func (a *api) list(r *http.Request) (int, any, error) {
-	all, expand := a.Herder.Connectors(), r.URL.Query()["expand"]
+// admitList lists only the connectors that the caller may see.
+func (a *api) admitList(r *http.Request) (handler, error) {
+	all := a.Herder.Connectors()
+	names, err := a.access.List(r.Context(), sdk.SortedKeys(all))
+	return func(r *http.Request) (int, any, error) { return a.list(r, all, names) }, err
+}
+
+func (a *api) list(r *http.Request, all map[string]*herder.Connector, names []string) (int, any, error) {
+	expand := r.URL.Query()["expand"]
 	if len(expand) == 0 {
-		names := sdk.SortedKeys(all)
 		return http.StatusOK, names, nil
 	}
 	out := map[string]map[string]any{}
-	for name, c := range all { //det:ok the result is a map
+	for _, name := range names {
+		c := all[name]
 		out[name] = map[string]any{}
 		for _, what := range expand {
 			switch what {
@@ -127,85 +132,32 @@ func (a *api) status(r *http.Request) (int, any, error) {
 	return http.StatusOK, a.statusOf(c), nil
 }
 
-func (a *api) create(r *http.Request) (int, any, error) {
-	var body struct {
-		Name    string            `json:"name"`
-		Config  map[string]*value `json:"config"`
-		Initial string            `json:"initial_state"`
-	}
-	if err := read(r, &body); err != nil {
-		return 0, nil, err
-	}
-	name := strings.TrimSpace(body.Name)
-	if name == "" && body.Config["name"] != nil {
-		name = strings.TrimSpace(string(*body.Config["name"]))
-	}
-	auditChange(r, name)
+func (a *api) create(r *http.Request, name string, config map[string]string, initial string) (int, any, error) {
 	if a.Herder.Connector(name) != nil {
 		return 0, nil, statusError(http.StatusConflict, "Connector %s already exists", name)
 	}
 	target := worker.Running
-	switch state := worker.State(strings.ToUpper(body.Initial)); state {
+	switch state := worker.State(strings.ToUpper(initial)); state {
 	case "", worker.Running:
 	case worker.Paused, worker.Stopped:
 		target = state
 	default:
-		return 0, nil, statusError(http.StatusBadRequest, "invalid initial_state %s: must be RUNNING, PAUSED or STOPPED", body.Initial)
+		const invalid = "invalid initial_state %s: must be RUNNING, PAUSED or STOPPED"
+		return 0, nil, statusError(http.StatusBadRequest, invalid, initial)
 	}
-	return a.put(r, name, plain(body.Config), target)
+	return a.put(r, name, config, target)
 }
 
-// value is the value of a property. JSON numbers and booleans are accepted and stored as written.
-type value string
-
-func (v *value) UnmarshalJSON(text []byte) error {
-	switch text[0] {
-	case '"':
-		return json.Unmarshal(text, (*string)(v))
-	case '{', '[':
-		return errors.New("a property value must be a string, number or boolean")
-	}
-	*v = value(text)
-	return nil
+func (a *api) putConfig(r *http.Request, config map[string]string) (int, any, error) {
+	return a.put(r, r.PathValue("name"), config, worker.Running)
 }
 
-// plain converts values to strings and omits null properties.
-func plain(values map[string]*value) map[string]string {
-	out := make(map[string]string, len(values))
-	for name, value := range values { //det:ok the result is a map
-		if value != nil {
-			out[name] = string(*value)
-		}
-	}
-	return out
-}
-
-func (a *api) putConfig(r *http.Request) (int, any, error) {
-	var config map[string]*value
-	if err := read(r, &config); err != nil {
-		return 0, nil, err
-	}
-	return a.put(r, r.PathValue("name"), plain(config), worker.Running)
-}
-
-func (a *api) patchConfig(r *http.Request) (int, any, error) {
+func (a *api) patchConfig(r *http.Request, changes connectclient.Values) (int, any, error) {
 	c, err := a.connector(r)
 	if err != nil {
 		return 0, nil, err
 	}
-	var changes map[string]*value
-	if err := read(r, &changes); err != nil {
-		return 0, nil, err
-	}
-	config := maps.Clone(c.Config)
-	for name, value := range changes { //det:ok the result is a map
-		if value == nil {
-			delete(config, name)
-		} else {
-			config[name] = string(*value)
-		}
-	}
-	return a.put(r, c.Name, config, worker.Running)
+	return a.put(r, c.Name, patched(c.Config, changes), worker.Running)
 }
 
 func (a *api) put(r *http.Request, name string, config map[string]string, target worker.State) (int, any, error) {

@@ -51,12 +51,7 @@ func (a *api) pluginConfig(r *http.Request) (int, any, error) {
 	return http.StatusOK, worker.Definitions(c), nil
 }
 
-func (a *api) validate(r *http.Request) (int, any, error) {
-	var given map[string]*value
-	if err := read(r, &given); err != nil {
-		return 0, nil, err
-	}
-	config := plain(given)
+func (a *api) validate(r *http.Request, config map[string]string) (int, any, error) {
 	class := r.PathValue("plugin")
 	named, err := a.Herder.Worker.Connectors.Find(class)
 	if err != nil {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"net/http"
 	"regexp"
@@ -22,14 +23,25 @@ func auditChange(r *http.Request, connector string) {
 	service.Audit(r.Context(), "Connector", connector)
 }
 
-// masked returns a response without its secrets, for a caller who may not change connectors. It
+// masked returns a response without its secrets, unless the caller administers the Connect cluster. It
 // works on the JSON form, so that it covers every route.
-func (a *api) masked(body any) (any, error) {
+func (a *api) masked(ctx context.Context, body any) (any, error) {
+	administers, _ := a.access.Administers(ctx) // a change is complete, so a failure only masks its response
+	if administers {
+		return body, nil
+	}
 	text, err := json.Marshal(body)
 	if err != nil {
 		return nil, err
 	}
-	var m masker
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber() // offsets can exceed the precision of a float
+	var tree any
+	err = d.Decode(&tree)
+	return a.masker().mask("", tree), err
+}
+
+func (a *api) masker() (m masker) {
 	for _, c := range a.Herder.Worker.Connectors {
 		for _, k := range c.Config {
 			if k.Type == sdk.Password {
@@ -37,11 +49,7 @@ func (a *api) masked(body any) (any, error) {
 			}
 		}
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber() // offsets can exceed the precision of a float
-	var tree any
-	err = d.Decode(&tree)
-	return m.mask("", tree), err
+	return m
 }
 
 // masker masks the secrets in decoded JSON.

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -128,7 +129,11 @@ func reply(w http.ResponseWriter, status int, body any) {
 // request.
 func (d *Door) password(w http.ResponseWriter, r *http.Request) {
 	var credentials struct{ User, Password string }
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestBytesMax)).Decode(&credentials); err != nil || !d.Passwords || credentials.User == "" || strings.Contains(credentials.User, ":") {
+	data, err := io.ReadAll(http.MaxBytesReader(w, r.Body, requestBytesMax))
+	if err == nil {
+		err = service.DecodeBody(data, &credentials, 0)
+	}
+	if err != nil || !d.Passwords || credentials.User == "" || strings.Contains(credentials.User, ":") {
 		service.Refuse(w, http.StatusBadRequest, http.StatusBadRequest, "a username and a password are required")
 		return
 	}

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/protocol/stateapi"
+	"github.com/moldau/moldau/internal/security/servicestate"
 )
 
 // connectTopics holds the default names of Kafka Connect's state topics.
@@ -25,10 +27,7 @@ func IsReservedTopic(name string) bool {
 // IsInternalTopic reports whether the name of a topic shows that it holds the state of the brokers or of
 // a service. In addition to the reserved names, it accepts names such as docker-connect-configs.
 func IsInternalTopic(name string) bool {
-	return IsReservedTopic(name) || slices.ContainsFunc(connectTopics[:], func(suffix string) bool {
-		rest, found := strings.CutSuffix(name, suffix)
-		return found && strings.TrimRight(rest, "-_.") != rest
-	})
+	return IsReservedTopic(name) || servicestate.IsConnectTopic(name)
 }
 
 // InternalTopics decides which topics of a cluster are internal. The zero value decides by name.
@@ -73,4 +72,24 @@ func (c *Client) InternalTopics(ctx context.Context) (InternalTopics, error) {
 	}
 	t.complete = cluster.Level != nil
 	return t, nil
+}
+
+// ServiceState returns the facts that show whether an ACL exposes the state of a service. It omits the facts that the
+// cluster does not have or hides from the caller, because the creation of the ACL reports those cases.
+func (c *Client) ServiceState(ctx context.Context) (state servicestate.Cluster) {
+	resp, err := stateapi.NewListRequest().RequestWith(ctx, c.raw)
+	if err == nil {
+		state.Declared = stateapi.List(resp)
+	}
+	state.Rules, _ = c.ListACLs(ctx)
+	return state
+}
+
+// CheckExposure returns an error if ACLs expose the state of a service. The error names the flag that permits that.
+func (c *Client) CheckExposure(ctx context.Context, rules []acl.Rule) error {
+	err := c.ServiceState(ctx).Check(rules)
+	if err != nil {
+		return fmt.Errorf("%w; use narrower names, or add --%s", err, servicestate.Flag)
+	}
+	return nil
 }

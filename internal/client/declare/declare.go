@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/client/admin"
@@ -48,6 +49,8 @@ type Options struct {
 	// calls it before it creates the user. Without it, such a user is invalid. Secrets must afterwards
 	// return the password for the key "password" of the Secret with the name of the resource.
 	StorePassword func(name, password string) error
+	// CheckGrants can reject the ACLs that the resources declare, including those of tenants. It may be nil.
+	CheckGrants func([]acl.Rule) error
 }
 
 // Prepare returns the changes that bring the target to the state that the resources describe. It
@@ -59,6 +62,11 @@ func Prepare(ctx context.Context, t *Target, resources []resource.Resource, opts
 	want, err := desire(resources, opts)
 	if err != nil {
 		return nil, err
+	}
+	if opts.CheckGrants != nil {
+		if err := opts.CheckGrants(want.allRules()); err != nil {
+			return nil, err
+		}
 	}
 	have, err := observe(ctx, t, want, opts.Prune)
 	if err != nil {

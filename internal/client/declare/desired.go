@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/declare/resource"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 	"github.com/moldau/moldau/internal/security/redact"
 )
 
@@ -86,6 +87,19 @@ func (d *desired) add(r *resource.Resource, opts Options) {
 		}
 	}
 	d.objects[id.Kind][id.Name] = o
+}
+
+// allRules returns the declared ACLs, and those of the members of the declared tenants.
+func (d *desired) allRules() (rules []acl.Rule) {
+	for _, principal := range sortedKeys(d.objects[ACL]) {
+		rules = append(rules, d.objects[ACL][principal].rules...)
+	}
+	for _, name := range sortedKeys(d.objects[Tenant]) {
+		spec := d.objects[Tenant][name].from.Spec.(*resource.TenantSpec)
+		t, _ := tenant.Parse(name, spec.Properties()) // an invalid tenant gets no ACLs
+		rules = append(rules, t.Rules()...)
+	}
+	return rules
 }
 
 func (d *desired) addUser(r *resource.Resource, spec *resource.UserSpec, opts Options) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/security/servicestate"
 )
 
 // Permission is an operation on a resource that a user needs.
@@ -38,8 +39,15 @@ func (p Permission) NotAuthorized() string {
 	return fmt.Sprintf("User %s is not authorized: this request requires %s on %s %s%s", p.User, p.Operation, p.resourceType(), p.Name, p.Remedy())
 }
 
-// Remedy returns the command as a clause that can end a message.
+// Remedy returns the command as a clause that can end a message. It advises no grant on the state topic of a service.
 func (p Permission) Remedy() string {
+	if p.Resource == acl.Topic && servicestate.IsTopic(p.Name) {
+		return "; that topic holds the state of a service, including secrets, so use the service's own commands or API"
+	}
+	operations := flagForm(p.Operation.String())
+	if p.Operation == acl.AlterConfigs && strings.Contains(p.Name, "/") && p.Resource == acl.Topic {
+		operations = "describe," + operations // brokers tell a service only the permissions of a user with Describe
+	}
 	resource := "--" + p.resourceType()
 	if p.Resource != acl.Cluster {
 		resource += " " + quote(p.Name)
@@ -51,7 +59,8 @@ func (p Permission) Remedy() string {
 	if strings.Contains(user, ":") { // the command would take the text before the colon as the type
 		user = acl.User(user).String()
 	}
-	return fmt.Sprintf("; to grant it, run `moldau acl add --allow %s --operation %s %s`", quote(user), flagForm(p.Operation.String()), resource)
+	const command = "; to grant it, run `moldau acl add --allow %s --operation %s %s`"
+	return fmt.Sprintf(command, quote(user), operations, resource)
 }
 
 func (p Permission) resourceType() string { return flagForm(p.Resource.String()) }

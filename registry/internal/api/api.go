@@ -40,9 +40,6 @@ type Core interface {
 	// until the store has applied all records before position.
 	Position() int64
 	Await(ctx context.Context, position int64) error
-	// May checks whether the caller of a request is authorized to read or, if change is set, to
-	// write.
-	May(ctx context.Context, change bool) error
 }
 
 // Config holds the dependencies of the REST API.
@@ -53,9 +50,7 @@ type Config struct {
 	Logger    *slog.Logger
 	ClusterID string // the Kafka cluster ID
 	GroupID   string // the group of the registry instances
-	// Permitted returns those of the subjects that the caller of a request may read or, if change is
-	// set, write. It is used for callers whom Core.May denies, and may be nil.
-	Permitted func(ctx context.Context, change bool, subjects []string) ([]string, error)
+	Subjects  service.Resources
 }
 
 // mediaTypes lists the supported media types in order of preference.
@@ -69,8 +64,14 @@ type call struct {
 	api        *api
 	body       []byte
 	parameters url.Values // see query
-	// onlyPermitted is set if the caller may see only some subjects.
-	onlyPermitted bool
+	// restricted is set if the caller has permissions only on single subjects.
+	restricted bool
+
+	// The handler uses the values that were authorized, although an alias can change during the call.
+	decodedBody     any
+	resolvedSubject *string
+	resolvedParam   *string
+	foundVersion    *store.Schema
 }
 
 // query returns the URL parameters, or nil if there are none. It parses them only once.
@@ -319,6 +320,19 @@ func preference(parameters string) float64 {
 	return 1
 }
 
+// decoded returns the request body. Only the first call decodes it, and all calls of a request must use one type.
+func decoded[T any](c *call) (T, error) {
+	if c.decodedBody == nil {
+		var value T
+		err := c.into(&value)
+		if err != nil {
+			return value, err
+		}
+		c.decodedBody = value
+	}
+	return c.decodedBody.(T), nil
+}
+
 // into decodes the request body. Unknown fields are ignored, as in Confluent Schema Registry.
 func (c *call) into(v any) error {
 	if len(bytes.TrimSpace(c.body)) == 0 || string(bytes.TrimSpace(c.body)) == "null" {
@@ -331,7 +345,7 @@ func (c *call) into(v any) error {
 		}
 		return store.BadRequest("invalid UTF-8 at byte %d of the request", at)
 	}
-	err := json.Unmarshal(c.body, v)
+	err := service.DecodeBody(c.body, v, 0)
 	var syntax *json.SyntaxError
 	var field *json.UnmarshalTypeError
 	switch {
@@ -362,13 +376,24 @@ func inJSON(t reflect.Type) string {
 	return "an integer"
 }
 
-// subject returns the subject in the path in its stored form. It resolves aliases.
-func (c *call) subject() string { return c.api.Store.Resolve(store.CleanName(c.PathValue("subject"))) }
+// pathSubject returns the subject in the path in its stored form.
+func (c *call) pathSubject() string { return store.CleanName(c.PathValue("subject")) }
+
+// subject is like pathSubject, but resolves aliases.
+func (c *call) subject() string {
+	if c.resolvedSubject == nil {
+		c.resolvedSubject = new(c.api.Store.Resolve(c.pathSubject()))
+	}
+	return *c.resolvedSubject
+}
 
 // subjectParam is like subject for the subject parameter, which may be absent or name only a
 // context.
 func (c *call) subjectParam() string {
-	return c.api.Store.Resolve(store.CleanName(c.query().Get("subject")))
+	if c.resolvedParam == nil {
+		c.resolvedParam = new(c.api.Store.Resolve(store.CleanName(c.query().Get("subject"))))
+	}
+	return *c.resolvedParam
 }
 
 // on reports whether a parameter is true.
@@ -466,7 +491,10 @@ type rawText string
 
 func (a *api) fail(w http.ResponseWriter, err error) {
 	var known *store.Error
-	if !errors.As(err, &known) {
+	var denied *service.DeniedError
+	if errors.As(err, &denied) {
+		known = &store.Error{Code: notAuthorized, Message: denied.Error()}
+	} else if !errors.As(err, &known) {
 		a.Logger.Warn("a request failed", "error", err)
 		known = &store.Error{Code: 50001, Message: "Error in the backend data store: " + err.Error()}
 	}

@@ -20,8 +20,8 @@ type body struct {
 
 // candidate decodes the schema in a request.
 func (c *call) candidate() (store.Candidate, error) {
-	var b body
-	if err := c.into(&b); err != nil {
+	b, err := decoded[body](c)
+	if err != nil {
 		return store.Candidate{}, err
 	}
 	out := store.Candidate{Subject: c.subject(), ID: -1, Type: b.Type, Text: b.Schema, References: b.References, Metadata: b.Metadata, Rules: b.Rules}

@@ -23,7 +23,7 @@ func listSchemas(c *call) (any, error) {
 	if kind := c.query().Get("ruleType"); kind != "" {
 		listed = slices.DeleteFunc(listed, func(l store.Listed) bool { return !hasRule(l.Rules, kind) })
 	}
-	if c.onlyPermitted {
+	if c.restricted {
 		var err error
 		if listed, err = c.permittedSchemas(listed); err != nil {
 			return nil, err
@@ -79,7 +79,11 @@ func getID(c *call) (any, error) {
 		return nil, err
 	}
 	e.ID = 0
-	if !c.query().Has("subject") {
+	permitted, err := c.permitted([]string{one.Subject})
+	if err != nil {
+		return nil, err
+	}
+	if !c.query().Has("subject") || len(permitted) == 0 {
 		e.Subject, e.Version = "", 0
 	}
 	if c.on("fetchMaxId") {
@@ -110,7 +114,9 @@ func (c *call) versionsWithID() ([]*store.Schema, error) {
 	if !ok {
 		return nil, &store.Error{Code: 40403, Message: "Schema not found"}
 	}
-	return versions, nil
+	permitted, err := c.permitted(c.subjectsWithID(id, c.subjectParam()))
+	hidden := func(v *store.Schema) bool { return c.restricted && !slices.Contains(permitted, v.Subject) }
+	return slices.DeleteFunc(versions, hidden), err
 }
 
 func subjectsOfID(c *call) (any, error) {

@@ -44,8 +44,8 @@ func setConfig(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var change store.ConfigChange
-	if err := c.into(&change); err != nil {
+	change, err := decoded[store.ConfigChange](c)
+	if err != nil {
 		return nil, err
 	}
 	var config *store.Config

@@ -1,99 +1,138 @@
 package api
 
 import (
-	"cmp"
-	"encoding/json"
-	"errors"
+	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/protocol/tenant"
-	"github.com/moldau/moldau/internal/security/denial"
-	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/registry/internal/store"
 )
 
 // notAuthorized is the error code for a caller without the required permission.
 const notAuthorized = 40301
 
-// authorize checks the caller's permission on the whole registry. A caller without it may still
-// have permissions on single subjects, as the members of a tenant do.
+// wholeRegistry is the name whose ACLs protect the global settings and the modes.
+const wholeRegistry = ""
+
+// authorize checks the caller's permissions on all subjects that a call uses. The handlers use the values that it
+// has decoded. It must make all checks of a change, because the leader does not know a caller that has presented a
+// certificate to another instance.
 func (c *call) authorize(change bool) error {
-	denied := c.api.Core.May(c.Context(), change)
-	var storeErr *store.Error
-	if c.api.Permitted == nil || !errors.As(denied, &storeErr) || storeErr.Code != notAuthorized {
-		return denied
+	onTopic := acl.Read
+	if change {
+		onTopic = acl.Write
 	}
-	if allowed, err := c.allowedBySubject(change); err != nil || allowed {
+	unrestricted, err := c.api.Subjects.Unrestricted(c.Context(), onTopic)
+	if unrestricted || err != nil {
 		return err
 	}
-	return cmp.Or(c.subjectDenial(change), denied)
-}
-
-// subjectDenial returns the error for a missing permission on the subject in the path, or nil. Its
-// remedy grants less than a permission on the whole registry.
-func (c *call) subjectDenial(change bool) error {
-	caller, subject := service.CallerOf(c.Context()), store.CleanName(c.PathValue("subject"))
-	if caller == nil || !strings.Contains(c.Pattern, "/subjects/{subject}") {
-		return nil
-	}
-	if allowed, err := c.permitsAll(change, []string{subject}); allowed || err != nil {
-		return nil
-	}
-	missing := denial.Permission{User: caller.Name, Operation: acl.Read, Resource: acl.Topic, Name: tenant.SubjectTopicPrefix + subject}
-	if change {
-		missing.Operation = acl.Write
-	}
-	return &store.Error{Code: notAuthorized, Message: missing.NotAuthorized()}
-}
-
-// allowedBySubject reports whether the caller's permissions on subjects cover the call.
-func (c *call) allowedBySubject(change bool) (bool, error) {
+	c.restricted = true
 	switch _, path, _ := strings.Cut(c.Pattern, " "); {
 	case path == "/subjects", path == "/schemas":
-		c.onlyPermitted = true
-		return c.permitsAny(c.api.Store.Subjects(store.AllContexts, c.filter()))
-	case path == "/schemas/ids/{id}", path == "/schemas/ids/{id}/schema":
-		id, err := c.id()
-		if err != nil {
-			return false, err
-		}
-		return c.permitsAny(c.subjectsWithID(id, c.subjectParam()))
-	case path == "/schemas/guids/{guid}":
+		return c.requireAny(append(c.api.Store.Subjects(store.AllContexts, c.filter()), wholeRegistry))
+	case strings.HasPrefix(path, "/schemas/ids/"):
+		return c.authorizeID()
+	case strings.HasPrefix(path, "/schemas/guids/"):
 		var subjects []string
 		for _, id := range c.contextIDs() {
 			subjects = append(subjects, c.subjectsWithID(id.ID, ":"+id.Context+":")...)
 		}
-		return c.permitsAny(subjects)
-	case strings.HasPrefix(path, "/subjects/"), strings.HasPrefix(path, "/compatibility/subjects/"), path == "/config/{subject}":
-		return c.permitsSubjectCall(change)
-	case path == "/mode/{subject}": // the import mode would let a subject choose IDs, which all subjects share
-		allowed, err := c.permitsSubjectCall(false)
-		return allowed && !change, err
+		return c.requireAny(subjects)
+	case strings.Contains(path, "/subjects/"):
+		return c.authorizeSubject(change)
+	case strings.HasPrefix(path, "/contexts/"):
+		return c.require(acl.Delete, contextPrefix(c.pathSubject()))
+	case !change:
+		return c.require(acl.Read, c.pathSubject())
+	case strings.HasPrefix(path, "/mode"): // the import mode lets a subject choose IDs, which all subjects share
+		return c.require(acl.AlterConfigs, c.pathSubject(), wholeRegistry)
 	}
-	return false, nil
+	return c.authorizeConfigChange()
 }
 
-// permitsSubjectCall checks the subject in the path, and the subjects that the body refers to.
-func (c *call) permitsSubjectCall(change bool) (bool, error) {
-	var body struct {
-		Alias      string
-		References []struct{ Subject string }
+// authorizeSubject authorizes a call for the versions of a subject. An alias needs the permission on both names.
+func (c *call) authorizeSubject(change bool) error {
+	names := []string{c.pathSubject(), c.subject()}
+	switch {
+	case c.Method == http.MethodDelete:
+		return c.require(acl.Delete, names...)
+	case c.Method != http.MethodPost:
+		return c.require(acl.Read, names...)
+	case strings.HasSuffix(c.Pattern, "/tags"):
+		return c.authorizeTags(names)
 	}
-	_ = json.Unmarshal(c.body, &body) // the handler rejects a malformed body
-	subjects := []string{store.CleanName(c.PathValue("subject")), c.subject()}
-	if body.Alias != "" {
-		subjects = append(subjects, store.CleanName(body.Alias))
+	op := acl.Read
+	if change {
+		op = acl.Write
 	}
-	var referenced []string
-	for _, r := range body.References {
-		referenced = append(referenced, store.CleanName(r.Subject))
+	err := c.require(op, names...)
+	if err != nil {
+		return err
 	}
-	if allowed, err := c.permitsAll(change, subjects); !allowed {
-		return false, err
+	candidate, err := c.candidate()
+	if err != nil {
+		return err
 	}
-	return c.permitsAll(false, referenced)
+	err = c.require(acl.Read, candidate.ReferencedSubjects()...)
+	if err != nil || !change {
+		return err
+	}
+	if c.on("force") || c.api.Store.ChangesRules(candidate) { // force skips the compatibility check
+		return c.require(acl.AlterConfigs, c.subject())
+	}
+	return nil
+}
+
+// authorizeTags also checks the subject that receives the new version, which can be in another context.
+func (c *call) authorizeTags(names []string) error {
+	err := c.require(acl.Write, names...)
+	if err != nil {
+		return err
+	}
+	one, err := c.found(false)
+	if err != nil {
+		return err
+	}
+	err = c.require(acl.Write, one.Subject)
+	if err != nil {
+		return err
+	}
+	return c.require(acl.AlterConfigs, one.Subject)
+}
+
+// authorizeConfigChange also checks the target of a new alias, because the requests of all users follow the alias.
+func (c *call) authorizeConfigChange() error {
+	err := c.require(acl.AlterConfigs, c.pathSubject())
+	if err != nil || c.Method == http.MethodDelete {
+		return err
+	}
+	change, err := decoded[store.ConfigChange](c)
+	if err != nil {
+		return err
+	}
+	target, err := change.AliasTarget(c.pathSubject())
+	if err != nil || target == "" {
+		return err
+	}
+	return c.require(acl.AlterConfigs, target)
+}
+
+// authorizeID requires Read on one of the subjects that use the ID in the path.
+func (c *call) authorizeID() error {
+	id, err := c.id()
+	if err != nil {
+		return err
+	}
+	subjects, named := c.subjectsWithID(id, c.subjectParam()), store.CleanName(c.query().Get("subject"))
+	permitted, err := c.permitted(subjects)
+	switch {
+	case len(permitted) > 0 || err != nil:
+		return err
+	case slices.Contains(subjects, named):
+		return c.api.Subjects.Denied(c.Context(), acl.Read, named)
+	}
+	return c.requireAny(subjects)
 }
 
 // subjectsWithID returns the subjects that have a schema, also in deleted versions: records may
@@ -106,17 +145,53 @@ func (c *call) subjectsWithID(id int32, context string) (subjects []string) {
 	return subjects
 }
 
+func (c *call) require(op acl.Operation, subjects ...string) error {
+	return c.api.Subjects.Require(c.Context(), op, subjects...)
+}
+
+// requireAny requires Read on one of the subjects. The denial does not reveal their names.
+func (c *call) requireAny(subjects []string) error {
+	if len(subjects) == 0 {
+		subjects = []string{wholeRegistry}
+	}
+	permitted, err := c.permitted(subjects)
+	if len(permitted) > 0 || err != nil {
+		return err
+	}
+	return c.api.Subjects.DeniedAll(c.Context(), acl.Read)
+}
+
+// permitted returns the subjects that the caller may read.
+func (c *call) permitted(subjects []string) ([]string, error) {
+	if !c.restricted {
+		return subjects, nil
+	}
+	return c.api.Subjects.Permitted(c.Context(), subjects, acl.Read)
+}
+
+// visible returns a version that a lookup has found, or nil. The lookup of an unqualified subject also searches the
+// other contexts, whose subjects have their own ACLs.
+func (c *call) visible(one *store.Schema) (*store.Schema, error) {
+	if one == nil || one.Subject == c.subject() {
+		return one, nil
+	}
+	permitted, err := c.permitted([]string{one.Subject})
+	if len(permitted) == 0 {
+		return nil, err
+	}
+	return one, nil
+}
+
 // permittedSchemas removes the versions and the aliases whose subjects the caller may not read.
 func (c *call) permittedSchemas(listed []store.Listed) ([]store.Listed, error) {
 	var subjects []string
 	for _, l := range listed {
 		subjects = append(append(subjects, l.Subject), l.Aliases...)
 	}
-	permitted, err := c.api.Permitted(c.Context(), false, slices.Compact(slices.Sorted(slices.Values(subjects))))
+	permitted, err := c.permitted(slices.Compact(slices.Sorted(slices.Values(subjects))))
 	if err != nil {
 		return nil, err
 	}
-	slices.Sort(permitted)
 	hidden := func(subject string) bool {
 		_, found := slices.BinarySearch(permitted, subject)
 		return !found
@@ -126,15 +201,4 @@ func (c *call) permittedSchemas(listed []store.Listed) ([]store.Listed, error) {
 		listed[i].Aliases = slices.DeleteFunc(slices.Clone(listed[i].Aliases), hidden) // versions share the list
 	}
 	return listed, nil
-}
-
-func (c *call) permitsAll(change bool, subjects []string) (bool, error) {
-	subjects = slices.Compact(slices.Sorted(slices.Values(subjects)))
-	permitted, err := c.api.Permitted(c.Context(), change, subjects)
-	return err == nil && len(permitted) == len(subjects), err
-}
-
-func (c *call) permitsAny(subjects []string) (bool, error) {
-	permitted, err := c.api.Permitted(c.Context(), false, subjects)
-	return len(permitted) > 0, err
 }

@@ -19,12 +19,9 @@ func listSubjects(c *call) (any, error) {
 	if c.query().Has("subjectPrefix") {
 		prefix = c.query().Get("subjectPrefix")
 	}
-	subjects := c.api.Store.Subjects(prefix, c.filter())
-	if c.onlyPermitted {
-		var err error
-		if subjects, err = c.api.Permitted(c.Context(), false, subjects); err != nil {
-			return nil, err
-		}
+	subjects, err := c.permitted(c.api.Store.Subjects(prefix, c.filter()))
+	if err != nil {
+		return nil, err
 	}
 	return page(c, subjects, 0)
 }
@@ -36,6 +33,9 @@ func lookUp(c *call) (any, error) {
 		return nil, err
 	}
 	found, err := c.api.Store.FindAnywhere(candidate, c.on("deleted"))
+	if err == nil {
+		found, err = c.visible(found)
+	}
 	if err != nil {
 		return nil, err
 	}

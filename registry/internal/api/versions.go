@@ -31,13 +31,22 @@ func listVersions(c *call) (any, error) {
 
 // found returns the version that the path refers to.
 func (c *call) found(deleted bool) (*store.Schema, error) {
+	if c.foundVersion != nil {
+		return c.foundVersion, nil
+	}
 	version, err := c.version()
 	if err != nil {
 		return nil, err
 	}
-	one := c.api.Store.VersionAnywhere(c.subject(), version, deleted)
+	one, err := c.visible(c.api.Store.VersionAnywhere(c.subject(), version, deleted))
+	if err != nil {
+		return nil, err
+	}
 	if one == nil {
 		return nil, c.api.Store.NotFound(c.subject(), version, deleted)
+	}
+	if c.restricted { // others look again after a change of the leader
+		c.foundVersion = one
 	}
 	return one, nil
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -66,6 +67,28 @@ func (e *Engine) require(ctx context.Context, op kmsg.ACLOperation, topics ...st
 			denial.Permission{User: userOf(ctx), Operation: acl.Operation(op), Resource: acl.Topic, Name: topics[i]}.Remedy())
 	}
 	return err
+}
+
+// requireServer authorizes a request that concerns all statements of the server. It needs no access to the command
+// topic, but accepts it.
+func (e *Engine) requireServer(ctx context.Context, op kmsg.ACLOperation) error {
+	topic := e.prefix + "_commands"
+	allowed, err := e.allowed(ctx, op, []string{topic})
+	if err != nil || allowed[0] {
+		return err
+	}
+	return e.require(ctx, op, topic+"/")
+}
+
+// accessError classifies an error of service.Connectors, which may be nil.
+func accessError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, new(*service.DeniedError)), errors.Is(err, service.ErrUnlistedTopics):
+		return classified{Denied, err}
+	}
+	return classified{Unavailable, err}
 }
 
 // requireWritable is like require, and also rejects the internal topics of the cluster's services.

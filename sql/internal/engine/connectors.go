@@ -1,17 +1,19 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/setting"
@@ -21,13 +23,23 @@ import (
 // workerRetryTimeout is how long a statement waits for a rebalance of the Connect workers.
 const workerRetryTimeout = 5 * time.Second
 
-// worker returns a client that calls Connect as the caller. It first applies the rule of Moldau's
+// worker returns a client that calls Connect as the caller. It first applies the rules of Moldau's
 // Connect, because the worker may not authenticate its callers.
-func (e *Engine) worker(ctx context.Context, op kmsg.ACLOperation) (*connectclient.Client, error) {
-	if err := e.require(ctx, op, e.settings[setting.ConnectTopic]); err != nil {
+func (e *Engine) worker(ctx context.Context, op acl.Operation, connector string) (*connectclient.Client, error) {
+	worker, err := e.uncheckedWorker(ctx)
+	if err != nil {
 		return nil, err
 	}
-	return connectclient.New(e.connect.Endpoint(), e.host.Clock, workerRetryTimeout), nil
+	return worker, accessError(e.connectors().Require(ctx, op, connector))
+}
+
+// uncheckedWorker is like worker, but only rejects a missing caller.
+func (e *Engine) uncheckedWorker(ctx context.Context) (*connectclient.Client, error) {
+	return connectclient.New(e.connect.Endpoint(), e.host.Clock, workerRetryTimeout), e.require(ctx, opDescribe)
+}
+
+func (e *Engine) connectors() service.Connectors {
+	return service.ConnectorsOf(e.settings[setting.ConnectTopic])
 }
 
 // workerError converts an error of the Connect client, which may be nil.
@@ -46,7 +58,10 @@ func (e *Engine) createConnector(ctx context.Context, stmt *ast.CreateConnector)
 	for _, p := range stmt.With {
 		config[p.Name] = p.Value.Text
 	}
-	worker, err := e.worker(ctx, opWrite)
+	worker, err := e.worker(ctx, acl.Write, strings.TrimSpace(name))
+	if err == nil {
+		err = accessError(e.connectors().RequireTopics(ctx, config))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +78,7 @@ func (e *Engine) createConnector(ctx context.Context, stmt *ast.CreateConnector)
 
 func (e *Engine) dropConnector(ctx context.Context, stmt *ast.DropConnector) (entity.Entity, error) {
 	name := stmt.Name.Name
-	worker, err := e.worker(ctx, opWrite)
+	worker, err := e.worker(ctx, acl.Delete, name)
 	if err != nil {
 		return nil, err
 	}
@@ -79,17 +94,18 @@ func (e *Engine) dropConnector(ctx context.Context, stmt *ast.DropConnector) (en
 }
 
 func (e *Engine) showConnectors(ctx context.Context, kind ast.ShowKind) (entity.Entity, error) {
-	worker, err := e.worker(ctx, opRead)
+	worker, err := e.uncheckedWorker(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all, err := worker.List(ctx, true)
-	if err != nil {
-		return nil, workerError(err)
+	all, listErr := worker.List(ctx, true)
+	names, err := e.connectors().List(ctx, slices.Sorted(maps.Keys(all)))
+	if err != nil || listErr != nil {
+		return nil, cmp.Or(accessError(err), workerError(listErr))
 	}
 	only := map[ast.ShowKind]string{ast.ShowSourceConnectors: "source", ast.ShowSinkConnectors: "sink"}[kind]
 	list := &entity.Connectors{Head: entity.Head{Type: "connector_list"}}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	for _, name := range names {
 		if c := all[name]; only == "" || c.Info.Type == only {
 			list.Connectors = append(list.Connectors, entity.ConnectorInfo{Name: name, Type: c.Info.Type, Class: c.Info.Config["connector.class"], State: summarize(c.Status)})
 		}
@@ -110,7 +126,7 @@ func summarize(status connectclient.Status) string {
 }
 
 func (e *Engine) showPlugins(ctx context.Context) (entity.Entity, error) {
-	worker, err := e.worker(ctx, opRead)
+	worker, err := e.uncheckedWorker(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +140,7 @@ func (e *Engine) showPlugins(ctx context.Context) (entity.Entity, error) {
 
 func (e *Engine) describeConnector(ctx context.Context, name string) (entity.Entity, error) {
 	d := &entity.ConnectorDescription{Head: entity.Head{Type: "connector_description"}}
-	worker, err := e.worker(ctx, opRead)
+	worker, err := e.worker(ctx, acl.Read, name)
 	if err != nil {
 		return nil, err
 	}

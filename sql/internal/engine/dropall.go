@@ -12,14 +12,14 @@ import (
 )
 
 // DropAll terminates all queries and drops all streams and tables. It also deletes the topics of
-// derived sources that match one of the patterns. The caller needs Delete on the command topic, and the
+// derived sources that match one of the patterns. The caller needs Delete on the server, and the
 // permissions for each of the statements.
 func (s *Session) DropAll(ctx context.Context, topicPatterns []string) error {
 	pattern, err := regexp.Compile("^(?:" + strings.Join(topicPatterns, "|") + ")$")
 	if err != nil {
 		return sqlerr.New(sqlerr.Property, nil, "invalid pattern in deleteTopicList: %v", err)
 	}
-	if err := s.e.require(ctx, opDelete, s.e.prefix+"_commands"); err != nil {
+	if err := s.e.requireServer(ctx, opDelete); err != nil {
 		return err
 	}
 	run := func(text string) error {

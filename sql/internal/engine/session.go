@@ -258,9 +258,9 @@ func (e *Engine) Sources(ctx context.Context) ([]*catalog.Source, error) {
 }
 
 // Statuses returns the outcomes of the recent commands, by command ID. They name all sources, so the
-// caller must be allowed to describe the command topic.
+// caller must be allowed to describe the server.
 func (e *Engine) Statuses(ctx context.Context) (map[string]entity.CommandStatus, error) {
-	if err := e.require(ctx, opDescribe, e.prefix+"_commands"); err != nil {
+	if err := e.requireServer(ctx, opDescribe); err != nil {
 		return nil, err
 	}
 	all := map[string]entity.CommandStatus{}

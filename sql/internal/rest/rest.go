@@ -11,10 +11,10 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/codec/textfile"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
@@ -166,9 +166,8 @@ func decode(text string, into any) error {
 	if err != nil {
 		return &requestError{http.StatusBadRequest, fmt.Errorf("cannot read the request: %w", err)}
 	}
-	d := json.NewDecoder(strings.NewReader(text))
-	d.UseNumber()
-	if err := d.Decode(into); err != nil {
+	err = service.DecodeBody([]byte(text), into, service.ExactNumbers|service.FirstValue)
+	if err != nil {
 		return &requestError{http.StatusBadRequest, fmt.Errorf("the request is not a valid JSON object: %w", err)}
 	}
 	return nil

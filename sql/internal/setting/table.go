@@ -191,7 +191,8 @@ var serverSettings = sync.OnceValue(func() []service.Setting {
 		{Name: "ksql.schema.registry.basic.auth.credentials.source", Default: "URL", OneOf: []string{"URL", "USER_INFO"}, Doc: "Source of the registry's credentials: URL or USER_INFO."},
 		{Name: "ksql.schema.registry.bearer.auth.credentials.source", Default: "STATIC_TOKEN", OneOf: []string{"STATIC_TOKEN"}, Doc: "Source of the registry's token."},
 		{Name: ConnectURL, Doc: "URL of the Connect worker for the statements on connectors. The default is the worker of the same node or host."},
-		{Name: ConnectTopic, Default: "connect-configs", Doc: "Config topic of the Connect cluster. A caller needs Read on it to view connectors, and Write to change them."},
+		{Name: ConnectTopic, Default: "connect-configs",
+			Doc: "Config topic of the Connect cluster. The connector NAME has the ACLs of the topic name TOPIC/NAME."},
 	}
 })
 

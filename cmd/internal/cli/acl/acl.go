@@ -27,7 +27,7 @@ func addCommand(a *clikit.App) *cobra.Command {
 		Example: "  moldau acl add --allow alice --operation read,write --topic orders. --prefixed\n  moldau acl add --allow billing --consumer --topic orders --group billing\n  moldau acl add --deny bob --operation all --topic payroll",
 	}
 	f.register(c)
-	dryRun := clikit.DryRunFlag(c)
+	dryRun, expose := clikit.DryRunFlag(c), clikit.ExposeFlag(c)
 	c.RunE = func(*cobra.Command, []string) error {
 		a.Needs(acl.Alter, acl.Cluster, "")
 		rules, err := f.rules()
@@ -41,6 +41,9 @@ func addCommand(a *clikit.App) *cobra.Command {
 		}
 		warnPrincipalTypes(a, slices.Concat(f.allow, f.deny)...)
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+			if err := expose.Check(ctx, client, rules); err != nil {
+				return err
+			}
 			if err := warnUnassignedGroups(ctx, a, client, rules); err != nil {
 				return err
 			}

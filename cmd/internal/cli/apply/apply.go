@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/moving"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
@@ -25,6 +26,7 @@ type command struct {
 	prune, yes, updateSecrets bool
 	pruneKinds, pruneNames    []string
 	secretsDir                string
+	expose                    *clikit.Exposure
 	moves                     moving.Flags
 }
 
@@ -60,6 +62,7 @@ confirmation, or --yes.`,
 	f.BoolVar(&s.updateSecrets, "update-secrets", false, "write the passwords and secret configs that cannot be compared with their current values")
 	f.StringVar(&s.secretsDir, "secrets-dir", "", "directory with a file NAME/KEY for each secretKeyRef, which also receives generated passwords (default ~/.config/moldau/secrets/CLUSTER-ID)")
 	s.dryRun = clikit.DryRunFlag(c)
+	s.expose = clikit.ExposeFlag(c)
 	s.moves.Register(f)
 	s.register(c)
 	return c
@@ -103,6 +106,11 @@ func (s *command) apply(ctx context.Context, client *admin.Client, set *manifest
 		return err
 	}
 	opts := declare.Options{Secrets: store.read, StorePassword: store.writePassword, UpdateSecrets: s.updateSecrets, Prune: scope}
+	opts.CheckGrants = func(rules []acl.Rule) error {
+		ctx, cancel := client.Bound(ctx)
+		defer cancel()
+		return s.expose.Check(ctx, client, rules)
+	}
 	plan, err := declare.Prepare(ctx, target, set.Resources, opts)
 	if err != nil {
 		return s.reject(err)

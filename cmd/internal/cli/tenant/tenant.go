@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/protocol/tenant"
@@ -50,7 +51,7 @@ TB are powers of 1000; KiB, MiB, GiB and TiB are powers of 1024.`,
 	members := c.Flags().StringArray("member", nil, "user who belongs to the tenant (repeatable)")
 	addLimitFlags(c.Flags())
 	addPolicyFlags(c.Flags())
-	dryRun := clikit.DryRunFlag(c)
+	dryRun, expose := clikit.DryRunFlag(c), clikit.ExposeFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		name := args[0]
 		changes, err := changesOf(c.Flags())
@@ -68,10 +69,19 @@ TB are powers of 1000; KiB, MiB, GiB and TiB are powers of 1024.`,
 			case !errors.Is(err, admin.ErrNoSuchTenant):
 				return err
 			}
+			if err := expose.Check(ctx, client, memberRules(*prefix, *members)); err != nil {
+				return err
+			}
 			return change{a, client, name, *dryRun}.apply(ctx, "created", nil, changes)
 		})
 	}
 	return c
+}
+
+// memberRules returns the ACLs that users get as members of a tenant with a prefix.
+func memberRules(prefix string, users []string) []acl.Rule {
+	members, _ := tenant.ParseMembers(principals(users)) // the cluster reports an invalid member
+	return (&tenant.Tenant{Prefix: prefix, Members: members}).Rules()
 }
 
 func updateCommand(a *clikit.App) *cobra.Command {
@@ -84,7 +94,7 @@ func updateCommand(a *clikit.App) *cobra.Command {
 	removed := c.Flags().StringArray("remove-member", nil, "user to remove, together with the user's ACLs for the tenant (repeatable)")
 	addLimitFlags(c.Flags())
 	addPolicyFlags(c.Flags())
-	dryRun := clikit.DryRunFlag(c)
+	dryRun, expose := clikit.DryRunFlag(c), clikit.ExposeFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		changes, err := changesOf(c.Flags())
 		if err != nil {
@@ -106,6 +116,9 @@ func updateCommand(a *clikit.App) *cobra.Command {
 				if member := principals([]string{user}); !slices.Contains(t.Summary().Members, member) {
 					return fmt.Errorf("%s is not a member of tenant %s", member, t.Name)
 				}
+			}
+			if err := expose.Check(ctx, client, memberRules(t.Prefix, *added)); err != nil {
+				return err
 			}
 			return change{a, client, t.Name, *dryRun}.apply(ctx, "updated", t.Properties, changes)
 		})

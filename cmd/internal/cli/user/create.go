@@ -29,6 +29,7 @@ type creation struct {
 	aclpreset.Application
 	client, output string
 	dryRun         *bool
+	expose         *clikit.Exposure
 }
 
 func createCommand(a *clikit.App) *cobra.Command {
@@ -37,8 +38,9 @@ func createCommand(a *clikit.App) *cobra.Command {
 		Use: "create NAME", Short: "Create an application's user with its ACLs, and print its client file", Args: cobra.ExactArgs(1),
 		Long: `Create a user with a random password, allow it to produce or consume, and print its client file.
 
-A producer may create and write its topics, and register their schemas. A consumer may read its
-topics and their schemas, and use its groups. The password appears only in the client file.
+A producer may create and write its topics, and register their schemas. It may not delete
+schemas, or change their rules or compatibility. A consumer may read its topics
+and their schemas, and use its groups. The password appears only in the client file.
 To grant more later, use 'moldau acl add' with --producer or --consumer.`,
 		Example: `  moldau user create shop --produce orders --output shop.properties
   moldau user create billing --consume orders --produce invoices --client librdkafka
@@ -54,6 +56,7 @@ To grant more later, use 'moldau acl add' with --producer or --consumer.`,
 	f.StringVar(&o.client, "client", "java", "format of the client file: java or librdkafka")
 	f.StringVar(&o.output, "output", "", "write the client file to this new `file`, with mode 0600")
 	o.dryRun = clikit.DryRunFlag(c)
+	o.expose = clikit.ExposeFlag(c)
 	return c
 }
 
@@ -101,6 +104,9 @@ func (o *creation) run(a *clikit.App, name string) error {
 			return err
 		case exists:
 			return fmt.Errorf("user %s already exists: grant it more with 'moldau acl add', or change its password with 'moldau user set'", name)
+		}
+		if err := o.expose.Check(ctx, client, rules); err != nil {
+			return err
 		}
 		existing, _ := client.ListACLs(ctx) // only for a warning; CreateACLs reports a cluster without ACLs
 		for _, warning := range excessPermissions(rules, existing) {
@@ -160,7 +166,7 @@ func excessPermissions(rules, existing []acl.Rule) (warnings []string) {
 			warnings = append(warnings, "an existing ACL also applies: "+r.String())
 		}
 	}
-	return append(warnings, aclpreset.Warnings(rules)...)
+	return warnings
 }
 
 // createUser sets the password last, so that the command can be repeated after a failure.

@@ -1,13 +1,13 @@
 // The dialogs that grant the ACLs of a producer or a consumer, to a new or an existing user.
 /** @import { Context } from './page.js' */
 /** @import { Access, Acl } from './types.js' */
-import { grants, principalName } from './acls.js';
+import { exposureField, grants, principalName } from './acls.js';
 import { button, dialog, errorMessage, field, form, h, render } from './dom.js';
 import { count } from './format.js';
 import { manualLink } from './manual-link.js';
 import { link, navigate } from './page.js';
 
-/** @typedef {{rules: Acl[], warnings: string[]}} Preset */
+/** @typedef {{rules: Acl[]}} Preset */
 
 const previewDelayMs = 300;
 
@@ -21,17 +21,17 @@ const names = (input) => input.value.split(/[\s,]+/).filter(Boolean);
 function presetFields(c, who, type) {
   const produce = h('input', { placeholder: 'Topics, separated by commas', autofocus: !!who.value }), consume = h('input', { placeholder: 'Topics, separated by commas' });
   const groups = h('input', { placeholder: 'The username' }), transactionalIds = h('input', { placeholder: 'None' }), prefixed = h('input', { type: 'checkbox' });
-  const result = h('div', { 'aria-live': 'polite' });
+  const result = h('div', { 'aria-live': 'polite' }), exposure = exposureField();
   const isEmpty = () => ![produce, consume, groups, transactionalIds].some((input) => names(input).length);
   /** @param {string} search @returns {Promise<Preset>} */
-  const send = (search) => c.send('POST', '/access/preset' + search, {
+  const send = (search) => c.send('POST', '/access/preset?' + search + exposure.parameter(), {
     principal: type + who.value.trim(), produce: names(produce), consume: names(consume), groups: names(groups), transactionalIds: names(transactionalIds), prefixed: prefixed.checked,
   });
   let timer = 0, latest = 0;
   /** @param {number} id */
   const preview = async (id) => {
-    const content = await send('?dry=1').then(({ rules, warnings }) => [
-      h('div', { class: 'card', tabindex: 0 }, h('h2', null, `Grants ${count(rules.length, 'ACL')}`), grants(rules)), warnings.map((text) => h('p', { class: 'note' }, `Warning: ${text}.`)),
+    const content = await send('dry=1&').then(({ rules }) => [
+      h('div', { class: 'card', tabindex: 0 }, h('h2', null, `Grants ${count(rules.length, 'ACL')}`), grants(rules)),
     ], (err) => h('small', { class: 'error' }, errorMessage(err)));
     if (id === latest) render(result, content);
   };
@@ -46,7 +46,8 @@ function presetFields(c, who, type) {
     h('div', { class: 'field-pairs' },
       field('Produces to', produce, 'May create and write these topics, and register their schemas.'), field('Consumes from', consume, 'May read these topics and their schemas.'),
       field('Consumer groups', groups), field('Transactional IDs', transactionalIds)),
-    h('label', { class: 'check' }, prefixed, 'Treat the names as prefixes'), result, h('small', null, manualLink(c, 'Manual: ACLs', 'manage-acls')));
+    h('label', { class: 'check' }, prefixed, 'Treat the names as prefixes'), exposure.element,
+    result, h('small', null, manualLink(c, 'Manual: ACLs', 'manage-acls')));
   return { element, isEmpty, grant: () => send('') };
 }
 

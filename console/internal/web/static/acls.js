@@ -145,6 +145,14 @@ export function checkAccess(c, who) {
   });
 }
 
+/** Creates the checkbox that permits ACLs on the state topics of services, and its query parameter. */
+export function exposureField() {
+  const input = h('input', { type: 'checkbox' });
+  const label = 'Expose the state of services: the passwords of all connectors, and all schemas and queries';
+  const parameter = () => `expose-service-state=${input.checked}`;
+  return { element: h('label', { class: 'check' }, input, label), parameter };
+}
+
 /** @param {Context} c @param {Refresh} refresh @param {Partial<Acl>} [of] The initial values. */
 export function createAcl(c, refresh, of = {}) {
   dialog('Create ACL', (close) => {
@@ -153,16 +161,18 @@ export function createAcl(c, refresh, of = {}) {
     const name = h('input', { placeholder: 'Name, or * for all resources' }), host = h('input', { placeholder: 'Any host' });
     const pattern = select([['literal', 'literal (exact name)'], ['prefixed', 'prefixed (all names with this prefix)']]);
     [type.value, name.value] = [of.resource ?? type.value, of.name ?? ''];
+    const exposure = exposureField();
     return form('Create', [
       field('Principal', principal), field('Permission', permission), field('Operation', operation),
       field('Resource type', type), field('Resource name', name), field('Pattern type', pattern), field('Host', host),
+      exposure.element,
     ], async () => {
       /** @type {Acl} */
       const acl = {
         principal: principal.value, host: host.value, resource: type.value, name: resourceName(type.value, name.value),
         pattern: pattern.value, operation: operation.value, permission: permission.value,
       };
-      await c.send('POST', '/access', acl);
+      await c.send('POST', '/access?' + exposure.parameter(), acl);
       close();
       await refresh();
     }, button('Cancel', close));

@@ -12,7 +12,7 @@ import { anonymous, ApiError, query, request } from './api.js';
 /** @typedef {{denied: string[], readOnly: boolean}} Denials */
 
 /** @type {Record<string, string | undefined>} The kind of resource that the first path segment after a page names. */
-const resourceOf = { topics: 'topic', groups: 'group', queues: 'group', schemas: 'subject' };
+const resourceOf = { topics: 'topic', groups: 'group', queues: 'group', schemas: 'subject', connectors: 'connector' };
 
 /**
  * Loads the permissions for a page. If they are unknown, everything is offered.
@@ -39,8 +39,10 @@ export async function loadPermissions(session, cluster, page, name, signal) {
  * @param {string} page @param {string | undefined} name @param {Permissions['may']} may
  */
 function onlyReads(page, name, may) {
-  const resources = page === 'connectors' ? ['connectors'] : page !== 'schemas' ? [] : name ? ['schemas', 'subject'] : ['schemas'];
-  return resources.some((resource) => may(resource + ':read')) && !resources.some((resource) => may(resource + ':write'));
+  if (page !== 'connectors' && page !== 'schemas') return false;
+  const kind = resourceOf[page], resources = [page, `all-${kind}s`, ...(name ? [kind] : [])];
+  const mayAny = (/** @type {string} */ operation) => resources.some((resource) => may(`${resource}:${operation}`));
+  return mayAny('read') && !['write', 'alter', 'alter_configs', 'delete'].some(mayAny);
 }
 
 /**

@@ -54,7 +54,8 @@ export function show(c) {
       subjects.length ? rows : empty('No schemas yet. By default, serializers register their schema when they produce the first message.'),
     ];
   });
-  const create = () => register(c, '', ''), createsAny = !c.readOnly && c.may('schemas:write');
+  const create = () => register(c, '', '');
+  const createsAny = !c.readOnly && (c.may('schemas:write') || c.may('all-subjects:write'));
   // The cluster does not reveal which subjects an ACL allows.
   const createsSome = !createsAny && !c.readOnly && h('p', { class: 'muted note-below' },
     'Your ACLs limit the subjects that you can see and change. ', button('Try a new subject name', create, { class: 'plain' }));

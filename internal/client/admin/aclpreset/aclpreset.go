@@ -74,14 +74,3 @@ func (p Application) RulesWithGroup(name string) []acl.Rule {
 func ValidTopic(name string) bool {
 	return regexp.MustCompile(`^([\w.-]{1,249}|\*)$`).MatchString(name)
 }
-
-// Warnings describes what ACLs allow beyond their apparent meaning.
-func Warnings(rules []acl.Rule) (warnings []string) {
-	for _, topic := range []string{"connect-configs", "_schemas"} {
-		covering := acl.Filter{Resource: acl.Topic, Name: &topic, Pattern: acl.Match, Operation: acl.AnyOperation, Permission: acl.AnyPermission}
-		if slices.ContainsFunc(rules, func(r acl.Rule) bool { return covering.Matches(&r) }) {
-			warnings = append(warnings, "the ACLs cover the topic "+topic+", which gives access to the state of a service: use narrower names")
-		}
-	}
-	return warnings
-}
