@@ -46,8 +46,10 @@ type Broker struct {
 	SuperUsers    []acl.Principal
 	AllowUnspoken bool
 
-	// FirstUser is the user to create if the cluster has no user with a password yet.
+	// FirstUser is the user to create if the cluster has never had a user with a password.
 	FirstUser *Credentials
+	// ResetFirstUser makes the node set the password of FirstUser in any case.
+	ResetFirstUser bool
 
 	// ServicesInherit gives the node's services its host, its certificate and its authentication.
 	ServicesInherit bool

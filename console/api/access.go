@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/security/rulecheck"
 	"github.com/moldau/moldau/internal/security/servicestate"
 )
 
@@ -171,18 +172,27 @@ func addRule(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.checkExposure([]acl.Rule{parsed}); err != nil {
+	if err := r.checkNewACLs([]acl.Rule{parsed}); err != nil {
 		return nil, err
 	}
 	return nil, r.admin().CreateACLs(r.Context(), []acl.Rule{parsed})
 }
 
-// checkExposure rejects ACLs that expose the state of a service, unless the request confirms that.
-func (r *request) checkExposure(rules []acl.Rule) error {
-	if r.URL.Query().Get(servicestate.Flag) == "true" {
+// checkNewACLs rejects ACLs that cannot apply. It also rejects ACLs that expose the state of a service, unless the
+// request confirms that.
+func (r *request) checkNewACLs(rules []acl.Rule) error {
+	err := rulecheck.ACLs(rules)
+	if err != nil {
+		return badRequest(err.Error())
+	}
+	if r.confirms(servicestate.Flag) {
 		return nil
 	}
-	err := r.admin().ServiceState(r.Context()).Check(rules)
+	denied, _ := deniedOperations(r.Context(), acl.Cluster, acl.ClusterName)
+	if slices.Contains(denied, acl.Alter) { // the cluster rejects the change, and a confirmation would not help
+		return nil
+	}
+	err = r.admin().ServiceState(r.Context()).Check(rules)
 	if err != nil {
 		return badRequest(err.Error() + "; use narrower names, or select \"Expose the state of services\"")
 	}
@@ -194,34 +204,12 @@ func removeRule(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.admin().CheckNotOfTenant(r.Context(), []acl.Rule{parsed}); err != nil {
+		return nil, err
+	}
 	removed, err := r.admin().DeleteACLs(r.Context(), []acl.Rule{parsed})
 	if err == nil && removed == 0 {
 		err = httpError{404, "the ACL does not exist"}
-	}
-	return nil, err
-}
-
-func setUser(r *request) (any, error) {
-	var params struct {
-		Name     string `json:"name"`
-		Password string `json:"password"`
-	}
-	if err := body(r, &params); err != nil {
-		return nil, err
-	}
-	r.about = params.Name
-	if params.Name == "" || params.Password == "" {
-		return nil, badRequest("a username and a password are required")
-	}
-	return nil, r.admin().SetPassword(r.Context(), params.Name, params.Password)
-}
-
-func removeUser(r *request) (any, error) {
-	name := r.URL.Query().Get("name")
-	r.about = name
-	err := r.admin().DeleteUser(r.Context(), name, false)
-	if errors.Is(err, kerr.ResourceNotFound) {
-		return nil, httpError{404, "the user does not exist"}
 	}
 	return nil, err
 }

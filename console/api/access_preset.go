@@ -30,7 +30,7 @@ func grantPreset(r *request) (any, error) {
 		Groups: params.Groups, TransactionalIDs: params.TransactionalIDs, Prefixed: params.Prefixed,
 	})
 	if err == nil {
-		err = r.checkExposure(granted)
+		err = r.checkNewACLs(granted)
 	}
 	if err == nil && r.URL.Query().Get("dry") == "" {
 		err = r.admin().CreateACLs(r.Context(), granted)

@@ -182,6 +182,7 @@ func (a *API) routes() {
 	a.change("POST /access", "created an ACL for", addRule)
 	a.change("POST /access/preset", "granted access to", grantPreset)
 	a.change("DELETE /access", "deleted an ACL of", removeRule)
+	a.read("/users/access", userAccess)
 	a.change("POST /users", "set the password of", setUser)
 	a.change("DELETE /users", "removed user", removeUser)
 	a.change("POST /quotas", "changed the quota of", setQuota)
@@ -442,7 +443,7 @@ func status(err error) int {
 	switch {
 	case errors.As(err, &p):
 		return p.status
-	case errors.Is(err, admin.ErrGroupNotEmpty):
+	case errors.Is(err, admin.ErrGroupNotEmpty), errors.Is(err, admin.ErrTenantACL):
 		return http.StatusConflict
 	case !errors.As(admin.FirstFailure(err), &code):
 		return http.StatusBadGateway

@@ -1,7 +1,10 @@
 package api
 
 import (
+	"context"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/admin"
@@ -9,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/client/balance/clusterload"
 	"github.com/moldau/moldau/internal/client/balance/moves"
 	"github.com/moldau/moldau/internal/client/balance/moves/executor"
+	"github.com/moldau/moldau/internal/service"
 )
 
 const (
@@ -34,6 +38,9 @@ func balancePlan(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.hideTopics(ctx, running); err != nil {
+		return nil, err
+	}
 	result := map[string]any{"plan": balance.Compute(cluster, balance.Options{}).Summarize(shownMovesMax, 0)}
 	if len(running) > 0 {
 		p := moves.Progress{Moves: running[:min(len(running), shownMovesMax)], Running: len(running)}
@@ -43,4 +50,23 @@ func balancePlan(r *request) (any, error) {
 		result["progress"] = p
 	}
 	return result, nil
+}
+
+// hideTopics replaces the names of the topics that the caller may not describe. Brokers list all reassignments for a
+// caller who may describe the cluster.
+func (r *request) hideTopics(ctx context.Context, running []moves.Status) error {
+	if !r.cluster.Signed {
+		return nil
+	}
+	topics := make([]string, len(running))
+	for i, m := range running {
+		topics[i] = m.Topic
+	}
+	allowed, err := service.CallerOf(ctx).MayEach(ctx, kmsg.ACLOperationDescribe, topics)
+	for i, may := range allowed {
+		if !may {
+			running[i].Topic = "(hidden)"
+		}
+	}
+	return err
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // setQuota sets the quotas of a user, a client ID or a combination of the two. A null value removes
@@ -38,6 +40,9 @@ func setQuota(r *request) (any, error) {
 			op.Value = *params.Values[key]
 		}
 		entry.Ops = append(entry.Ops, op)
+	}
+	if err := admin.CheckQuotaNames(entry); err != nil {
+		return nil, badRequest(err.Error())
 	}
 	return nil, r.admin().AlterQuota(r.Context(), entry, false)
 }

@@ -129,6 +129,9 @@ func (c *callers) serve(w http.ResponseWriter, r *http.Request, next http.Handle
 func (c *callers) authenticated(w http.ResponseWriter, r *http.Request, shown string, session bool, next http.Handler) {
 	note := cmp.Or(noteOf(r.Context()), &auditNote{})
 	reject := func() {
+		if session {
+			c.sessions.Rejected(r.Header.Get("Authorization"))
+		}
 		note.rejected = r.Header.Get("Authorization") != ""
 		if r.Header.Get("X-Requested-With") == "" { // a web page shows its own sign-in form, and this header would open the browser's dialog
 			realm := cmp.Or(c.host.Settings.Text("authentication.realm"), "moldau")

@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Brokers keep authenticated connections open after a password has changed. A service therefore
-// repeats the authentication of a cached caller on a new connection.
+// Brokers keep authenticated connections open after a password has changed, and a client notices the
+// removal of its user only with its next request. A service therefore repeats the
+// authentication of a cached caller on a new connection.
 const (
 	recheckInterval = 5 * time.Second
 	// sessionRecheckInterval applies to a service with browser sessions, which has few callers. Such

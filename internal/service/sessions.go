@@ -10,6 +10,8 @@ type Visitors interface {
 	// Authorization returns the Authorization header value and the display name of a request's
 	// session. Both are empty if the request has no session.
 	Authorization(r *http.Request) (header, name string)
+	// Rejected reports that the credentials in an Authorization header value are no longer valid.
+	Rejected(header string)
 }
 
 // Welcome enables browser sessions through v. Call it before Serve. It has no effect if

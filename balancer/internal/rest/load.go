@@ -200,8 +200,15 @@ func (s *server) partitionLoad(r *request) (response, error) {
 	if err != nil {
 		return nil, err
 	}
+	hidden, err := s.hiddenTopics(r.ctx) // the parameter topic must not probe their names
+	if err != nil {
+		return nil, err
+	}
 	var selected []*balance.Partition
 	for i, p := range snapshot.Cluster.Partitions {
+		if hidden[p.Topic] {
+			continue
+		}
 		held := brokers == nil || slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(brokers, id) })
 		if held && (topic == nil || topic.MatchString(p.Topic)) && int64(p.Partition) >= first && int64(p.Partition) <= last {
 			selected = append(selected, &snapshot.Cluster.Partitions[i])

@@ -77,7 +77,7 @@ func Handler(e *engine.Engine) http.Handler {
 		writeError(w, parseParams(r.URL.RawQuery), &statusError{http.StatusNotFound, "unrecognized endpoint " + r.Method + " " + r.URL.Path + ": below /kafkacruisecontrol/, the balancer serves GET state, load, " +
 			"partition_load, proposals and user_tasks, and POST rebalance, add_broker, remove_broker, demote_broker and stop_proposal_execution"})
 	})
-	return mux
+	return s.hideTopics(mux)
 }
 
 // The parameters that several endpoints accept.

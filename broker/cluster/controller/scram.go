@@ -5,11 +5,15 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"hash"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // The SCRAM mechanisms, as Kafka numbers them.
@@ -92,7 +96,43 @@ func (m *Machine) alterScramCredentials(req *kmsg.AlterUserSCRAMCredentialsReque
 			records = append(records, scramCredential(u))
 		}
 	}
-	return records, reply
+	return append(records, m.userRemovals(records)...), reply
+}
+
+// userRemovals returns the records that complete the removal of users who lose their last credential. It deletes
+// their delegation tokens, and remembers that the cluster has had a user, so that no node creates a first user again.
+func (m *Machine) userRemovals(changes []metarecord.Record) (records []metarecord.Record) {
+	present := map[scramChange]bool{}
+	for _, r := range changes {
+		switch r := r.(type) {
+		case *metarecord.RemoveUserScramCredential:
+			present[scramChange{r.Name, r.Mechanism}] = false
+		case *metarecord.UserScramCredential:
+			present[scramChange{r.Name, r.Mechanism}] = true
+		}
+	}
+	remains := func(user string, mechanism int8) bool {
+		isPresent, changed := present[scramChange{user, mechanism}]
+		return isPresent || (!changed && m.img.Scram(user, mechanism) != nil)
+	}
+	removed, isPerson := map[string]bool{}, false
+	for _, r := range changes {
+		r, isDeletion := r.(*metarecord.RemoveUserScramCredential)
+		if isDeletion && !remains(r.Name, scramSHA256) && !remains(r.Name, scramSHA512) {
+			removed[acl.User(r.Name).String()] = true
+			isPerson = isPerson || !strings.HasPrefix(r.Name, "moldau-") // nodes recreate the users of services
+		}
+	}
+	for _, token := range m.img.Tokens() {
+		if removed[token.Owner] {
+			records = append(records, m.removeToken(token))
+		}
+	}
+	const key = extension.EntryUserRemoved
+	if isPerson && m.img.Entry(key) == nil && m.img.Level() >= clusterlevel.Version05 { // version 0.5 ignores it
+		records = append(records, &metarecord.NoOp{Entries: []metarecord.Entry{m.img.NextEntry(key, nil)}})
+	}
+	return records
 }
 
 func (m *Machine) checkScram(user string, mechanism int8, seen map[scramChange]int) (kafka.ErrorCode, string) {

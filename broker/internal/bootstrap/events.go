@@ -99,7 +99,7 @@ func (e WaitingForLevel) Attrs() []slog.Attr {
 }
 
 // FirstUserNotMade reports that the configured first user was not created because the cluster
-// already has users.
+// has or had users.
 type FirstUserNotMade struct{ User string }
 
 // Kind implements event.Event.
@@ -110,5 +110,21 @@ func (FirstUserNotMade) Level() slog.Level { return slog.LevelWarn }
 
 // Attrs implements event.Event.
 func (e FirstUserNotMade) Attrs() []slog.Attr {
-	return []slog.Attr{slog.String("user", e.User), slog.String("hint", "the cluster already has users; authenticate as one of them and run: moldau user set "+e.User)}
+	hint := "the cluster has or had users; authenticate as an administrator and run: moldau user set " + e.User +
+		"; or see: moldau help reset-a-lost-password"
+	return []slog.Attr{slog.String("user", e.User), slog.String("hint", hint)}
+}
+
+// FirstUserReset reports that the node sets the first user's password, as its operator has requested.
+type FirstUserReset struct{ User string }
+
+// Kind implements event.Event.
+func (FirstUserReset) Kind() string { return "first-user-reset" }
+
+// Level returns slog.LevelWarn.
+func (FirstUserReset) Level() slog.Level { return slog.LevelWarn }
+
+// Attrs implements event.Event.
+func (e FirstUserReset) Attrs() []slog.Attr {
+	return []slog.Attr{slog.String("user", e.User), slog.String("hint", "omit --reset-first-user at the next start")}
 }

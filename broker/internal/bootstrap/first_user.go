@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/policy/sasl"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // passwordIterations is the SCRAM iteration count of the credentials that a node creates.
@@ -29,20 +30,23 @@ type Users struct {
 
 // CreateFirst creates the first user of a cluster that has no users, so that an operator can
 // authenticate and create more. Service users are ignored, because their passwords are never
-// revealed. If any user exists, CreateFirst neither creates the user nor changes its password.
+// revealed. If any user exists or was removed, CreateFirst neither creates the user nor changes its
+// password, unless the operator has requested a reset.
 func (us *Users) CreateFirst(img *metaimage.Image) error {
 	first := us.Settings.FirstUser
 	if first == nil {
 		return nil
 	}
-	others := false
+	others := hadUsers(img)
 	for c := range img.Scrams() {
-		if c.Name == first.User {
-			return nil
-		}
 		others = others || !us.isServiceUser(c.Name)
 	}
-	if others {
+	switch {
+	case us.Settings.ResetFirstUser:
+		us.Events.Emit(FirstUserReset{first.User})
+	case img.HasPassword(first.User):
+		return nil
+	case others:
 		us.Events.Emit(FirstUserNotMade{first.User})
 		return nil
 	}
@@ -51,6 +55,9 @@ func (us *Users) CreateFirst(img *metaimage.Image) error {
 	}
 	return nil
 }
+
+// hadUsers reports whether a user was removed from the cluster.
+func hadUsers(img *metaimage.Image) bool { return img.Entry(extension.EntryUserRemoved) != nil }
 
 // InitialUser is a SCRAM credential that kafka-storage format has prepared for a new cluster.
 type InitialUser struct {
@@ -67,7 +74,7 @@ func (us *Users) CreateInitial(img *metaimage.Image, users []InitialUser) error 
 	if len(users) == 0 {
 		return nil
 	}
-	first, others := us.Settings.FirstUser, false
+	first, others := us.Settings.FirstUser, hadUsers(img)
 	for c := range img.Scrams() {
 		others = others || !us.isServiceUser(c.Name) && (first == nil || c.Name != first.User)
 	}

@@ -113,6 +113,14 @@ func (m *Image) Scram(user string, mechanism int8) *metarecord.UserScramCredenti
 	return c
 }
 
+// HasPassword reports whether a user has a credential for SCRAM-SHA-256 or SCRAM-SHA-512.
+func (m *Image) HasPassword(user string) bool {
+	return m.Scram(user, 1) != nil || m.Scram(user, 2) != nil
+}
+
+// SameScrams is like SameRules, for SCRAM credentials.
+func (m *Image) SameScrams(o *Image) bool { return m.scram.Same(o.scram) }
+
 // Scrams yields all credentials, sorted by user and mechanism.
 func (m *Image) Scrams() iter.Seq[*metarecord.UserScramCredential] {
 	return func(yield func(*metarecord.UserScramCredential) bool) {

@@ -57,6 +57,5 @@ func isOwnAccount(set *config.Broker, img *metaimage.Image, user string) bool {
 	case set.FirstUser != nil && user == set.FirstUser.User && (user == chartUser || strings.HasPrefix(user, managedPrefix)):
 		return true // any other first user is a person, who may also have a token
 	}
-	const sha256, sha512 = 1, 2
-	return strings.HasPrefix(user, managedPrefix) && img != nil && (img.Scram(user, sha256) != nil || img.Scram(user, sha512) != nil)
+	return strings.HasPrefix(user, managedPrefix) && img != nil && img.HasPassword(user)
 }

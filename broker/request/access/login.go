@@ -133,6 +133,9 @@ func (l *Logins) Gate(d Decoder, req *server.Request) (body server.Body, taken b
 	if in.until != 0 && l.cfg.Clock.Mono() > in.until {
 		return nil, true, server.Refused{Text: "the SASL session expired and the client did not reauthenticate"}
 	}
+	if account := c.Account.Load(); account != nil {
+		account.ChangesUsers.Store(req.Key == keyAlterUserSCRAMCredentials)
+	}
 	return nil, false, nil
 }
 
@@ -140,6 +143,8 @@ const (
 	keySASLHandshake    = 17
 	keyAPIVersions      = 18
 	keySASLAuthenticate = 36
+
+	keyAlterUserSCRAMCredentials = 51
 )
 
 // unexpectedSASL responds to a SASL request on a listener that does not use SASL, or on a
@@ -252,6 +257,12 @@ func (l *Logins) complete(c *server.Conn, in *login) (err error) {
 	if !c.Unproven && who != c.Principal {
 		return errors.New("the principal cannot change during reauthentication")
 	}
+	if isPassword(in.mechanism) {
+		c.Account.Store(&server.Account{Name: who.Name})
+		if l.removedDuringExchange(in, who.Name) { // a later removal finds the account
+			return sasl.ErrRefused
+		}
+	}
 	c.Principal, c.Unproven, in.exchange, in.byToken = who, false, nil, in.token != ""
 	c.Groups = in.groups
 	if in.byToken && l.AssignsGroups() { // the owner may have joined a group since the token was issued
@@ -278,6 +289,13 @@ func (l *Logins) complete(c *server.Conn, in *login) (err error) {
 		in.until = now.Add(life)
 	}
 	return nil
+}
+
+func (l *Logins) removedDuringExchange(in *login, user string) bool {
+	if in.token != "" {
+		return l.storedToken(in.token) == nil
+	}
+	return !l.userExists(in, user)
 }
 
 // notice writes an authentication attempt to the audit log.

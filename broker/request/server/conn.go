@@ -38,6 +38,8 @@ type Conn struct {
 	Principal acl.Principal
 	// Groups are the user groups from the client's last authentication. The rule for Principal applies.
 	Groups acl.Groups
+	// Account is nil unless the client has authenticated with a password or a delegation token.
+	Account atomic.Pointer[Account]
 	// Trusted is set for in-process connections, which bypass authorization.
 	Trusted bool
 	// Login holds the handler's authentication state. Unproven is set until the client has

@@ -52,9 +52,17 @@ func lifecycleEvents() []Event {
 		{
 			Name:    "first-user-not-made",
 			Level:   "WARN",
-			Meaning: "The configured first user was not created, because the cluster already has users.",
+			Meaning: "The configured first user was not created, because the cluster has or had users.",
 			Attrs:   []Attr{{Key: "user"}, {Key: "hint"}},
-			Action:  "Authenticate as an existing user and run `moldau user set`.",
+			Action: "Authenticate as an existing user and run `moldau user set`, " +
+				"or [reset the password](../how-to/reset-a-lost-password.md).",
+		},
+		{
+			Name:    "first-user-reset",
+			Level:   "WARN",
+			Meaning: "The node sets the password of the first user, because it was started with `--reset-first-user`.",
+			Attrs:   []Attr{{Key: "user"}, {Key: "hint"}},
+			Action:  "Omit the flag at the next start.",
 		},
 		{
 			Name:    "broker-registered",

@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/console/internal/public"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 	"github.com/moldau/moldau/internal/service"
 )
 
@@ -100,6 +101,13 @@ func (d *Door) Authorization(r *http.Request) (header, name string) {
 		return "", ""
 	}
 	fresh, err := d.Provider.renew(r.Context(), one)
+	if oauthtoken.Temporary(err) { // the next request tries again
+		d.Logger.Warn("cannot refresh the token of a session", "user", one.name, "error", err)
+		if d.Clock.Mono() < one.expires {
+			return one.header, one.name
+		}
+		return "", ""
+	}
 	if err != nil {
 		d.Logger.Info("session ended because its token could not be refreshed", "user", one.name, "error", err)
 		d.sessions.end(id)
@@ -108,6 +116,10 @@ func (d *Door) Authorization(r *http.Request) (header, name string) {
 	d.sessions.renew(id, fresh)
 	return fresh.header, one.name
 }
+
+// Rejected implements service.Visitors. It ends all sessions with the credentials, so that they stay
+// closed if the password returns.
+func (d *Door) Rejected(header string) { d.sessions.endAll(header) }
 
 // methods lists the available sign-in methods.
 func (d *Door) methods(w http.ResponseWriter, _ *http.Request) {

@@ -2,6 +2,7 @@ package signin
 
 import (
 	"encoding/hex"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -106,4 +107,11 @@ func (s *sessions) end(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.all, id)
+}
+
+// endAll ends the sessions that have an Authorization header value.
+func (s *sessions) endAll(header string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.all, func(_ string, one session) bool { return one.header == header })
 }

@@ -2,9 +2,12 @@ package admin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/security/rulecheck"
 )
 
 // Quota holds the client quotas of one entity, in the order of the response.
@@ -87,6 +90,23 @@ func (c *Client) AlterQuota(ctx context.Context, change kadm.AlterClientQuotaEnt
 	}
 	for _, e := range resp.Entries {
 		if err := codeError(e.ErrorCode, e.ErrorMessage); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckQuotaNames returns an error if a change sets a quota that would limit nobody. It accepts any removal.
+func CheckQuotaNames(change kadm.AlterClientQuotaEntry) error {
+	if !slices.ContainsFunc(change.Ops, func(op kadm.AlterClientQuotaOp) bool { return !op.Remove }) {
+		return nil
+	}
+	for _, part := range change.Entity {
+		if part.Name == nil {
+			continue
+		}
+		err := rulecheck.QuotaName(part.Type, *part.Name)
+		if err != nil {
 			return err
 		}
 	}

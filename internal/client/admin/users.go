@@ -75,8 +75,8 @@ func (c *Client) SetCredentials(ctx context.Context, name, password string, iter
 	})
 }
 
-// DeleteUser deletes all SCRAM credentials of a user. Open connections stay
-// authenticated. If dryRun is true, DeleteUser only checks that the user exists.
+// DeleteUser deletes all SCRAM credentials of a user. Moldau then closes the
+// user's connections. If dryRun is true, DeleteUser only checks that the user exists.
 func (c *Client) DeleteUser(ctx context.Context, name string, dryRun bool) error {
 	credentials, err := c.credentials(ctx, name)
 	if err != nil || dryRun {

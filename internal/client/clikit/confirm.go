@@ -32,7 +32,15 @@ func YesFlag(c *cobra.Command) *bool {
 
 // Confirm returns an error unless the user types yes.
 func (a *App) Confirm(ctx context.Context) error {
-	fmt.Fprint(a.Err, "Type yes to continue: ")
+	if a.Asks(ctx, "Type yes to continue: ") {
+		return nil
+	}
+	return errors.New("changed nothing: the changes were not confirmed")
+}
+
+// Asks prints a prompt, and reports whether the user types yes.
+func (a *App) Asks(ctx context.Context, prompt string) bool {
+	fmt.Fprint(a.Err, prompt)
 	reply := make(chan string, 1)
 	go func() { // an interrupt leaves this goroutine blocked until the process exits
 		line, _ := bufio.NewReader(a.In).ReadString('\n')
@@ -40,12 +48,10 @@ func (a *App) Confirm(ctx context.Context) error {
 	}()
 	select {
 	case line := <-reply:
-		if strings.EqualFold(strings.TrimSpace(line), "yes") {
-			return nil
-		}
+		return strings.EqualFold(strings.TrimSpace(line), "yes")
 	case <-ctx.Done():
+		return false
 	}
-	return errors.New("changed nothing: the changes were not confirmed")
 }
 
 // lossesShownMax limits the lines of ConfirmLosses.

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/declare/resource"
 	"github.com/moldau/moldau/internal/security/redact"
+	"github.com/moldau/moldau/internal/security/rulecheck"
 )
 
 func (p *planner) planUsers() {
@@ -26,6 +27,11 @@ func (p *planner) planUsers() {
 func (p *planner) planUser(name string, o *object, have userState) {
 	const path = "spec.authentication.password"
 	a := o.from.Spec.(*resource.UserSpec).Authentication
+	isService := p.opts.Operator && strings.HasPrefix(name, rulecheck.ReservedPrefix)
+	if err := rulecheck.UserName(name); err != nil && len(have.iterations) == 0 && !isService {
+		p.failf(o.from, "metadata.name", "%v", err)
+		return
+	}
 	op := setPassword{user: name, password: o.password.value, iterations: map[string]int32{}}
 	fields := credentialFields(a, have, op.iterations)
 	extra := slices.DeleteFunc(sortedKeys(have.iterations), func(m string) bool { return slices.Contains(a.Mechanisms(), m) })
@@ -120,6 +126,9 @@ func (p *planner) planACLs() {
 	for _, principal := range p.declared(ACL) {
 		o := p.want.objects[ACL][principal]
 		if missing := subtract(o.rules, p.have.acls[principal]); len(missing) > 0 {
+			if err := rulecheck.ACLs(missing); err != nil {
+				p.failf(o.from, "spec", "%v", err)
+			}
 			c := &Change{Action: Create, ID: ID{ACL, principal}, from: o.from, stage: stageACL, op: createACLs{missing}}
 			if principal == p.caller {
 				c.stage = stageOwnACLs
@@ -207,6 +216,9 @@ func (p *planner) planQuotas() {
 		o := p.want.objects[Quota][name]
 		have, exists := p.have.quotas[name]
 		if fields, op := diffQuota(o.quota, o.quota.Quotas.Values(), have.values); len(fields) > 0 {
+			if err := admin.CheckQuotaNames(kadm.AlterClientQuotaEntry(op)); err != nil {
+				p.failf(o.from, "spec", "%v", err)
+			}
 			p.add(&Change{Action: actionFor(exists), ID: ID{Quota, name}, Fields: fields, from: o.from, stage: stageQuota, op: op})
 		}
 	}

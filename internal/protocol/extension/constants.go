@@ -137,6 +137,7 @@ const (
 	EntryStateTopicPrefix = "state-topic/"
 	EntryStoreID          = "store/id"
 	EntryTombstonePrefix  = "store/deleted/"
+	EntryUserRemoved      = "users/removed"
 )
 
 // Reserved values.

@@ -138,13 +138,30 @@ func (w *world) alterCredentials() {
 	if reply == nil {
 		return
 	}
+	var reduced []string
 	for i, code := range codes(reply, items) {
 		switch u := all[i]; {
 		case !byUser[u.Name].accepts(u.Name, code):
 		case i < deletions:
 			delete(w.facts, scramFact(u.Name, u.Mechanism))
+			reduced = append(reduced, u.Name)
 		default:
 			w.facts[scramFact(u.Name, u.Mechanism)] = credentialOf(u)
+		}
+	}
+	for _, user := range reduced {
+		if w.facts[scramFact(user, 1)] == nil && w.facts[scramFact(user, 2)] == nil {
+			w.removeTokensOf(user)
+		}
+	}
+}
+
+// removeTokensOf removes the delegation tokens of a user who has lost the last credential.
+func (w *world) removeTokensOf(user string) {
+	for _, id := range w.tokens {
+		t, exists := w.facts[tokenFact(id)].(token)
+		if exists && t.owner == "User:"+user {
+			delete(w.facts, tokenFact(id))
 		}
 	}
 }

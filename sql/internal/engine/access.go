@@ -27,7 +27,7 @@ const (
 )
 
 // reauthorizeEvery is how often a query that does not end checks its caller's ACLs again.
-const reauthorizeEvery = 30 * time.Second
+const reauthorizeEvery = 5 * time.Second
 
 const (
 	opRead     = kmsg.ACLOperationRead

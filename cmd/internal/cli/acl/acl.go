@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/security/rulecheck"
 )
 
 // Command returns the acl command.
@@ -39,7 +40,9 @@ func addCommand(a *clikit.App) *cobra.Command {
 				return clikit.Usagef("invalid value %q for --host: must be an IP address, a range such as 10.0.0.0/24, or '*'; ACLs do not match host names", host)
 			}
 		}
-		warnPrincipalTypes(a, slices.Concat(f.allow, f.deny)...)
+		if err := rulecheck.ACLs(rules); err != nil {
+			return clikit.Usagef("%v", err)
+		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			if err := expose.Check(ctx, client, rules); err != nil {
 				return err
@@ -156,6 +159,9 @@ func removeCommand(a *clikit.App) *cobra.Command {
 			return err
 		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) (err error) {
+			if err := client.CheckNotOfTenant(ctx, rules); err != nil {
+				return err
+			}
 			matched := 0
 			if *dryRun {
 				matched, err = preview(ctx, a, client, rules, "would remove", "does not exist")

@@ -58,6 +58,9 @@ use MOLDAU_USER or --command-config.`,
 		if change.Ops, err = parseOps(quotas); err != nil {
 			return err
 		}
+		if err := admin.CheckQuotaNames(change); err != nil {
+			return clikit.Usagef("%v", err)
+		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			if err := client.AlterQuota(ctx, change, *dryRun); err != nil {
 				return err

@@ -35,6 +35,7 @@ type options struct {
 	hints            bool
 	firstUser        string
 	firstPassword    string
+	resetFirstUser   bool
 	with             []string
 	env              bool
 	restore          restoreFlags
@@ -140,8 +141,10 @@ func (s *options) addFlags(c *cobra.Command) {
 	f.StringVar(&s.voters, "voters", "", "initial controllers of a new cluster, as id@host:port,... (controller.quorum.voters)")
 	f.StringVar(&s.join, "join", "", "controllers of an existing cluster to join, as host:port,... (controller.quorum.bootstrap.servers)")
 	f.StringSliceVar(&s.with, "with", nil, "services to run alongside the node, each as NAME or NAME=FILE with its properties, or all (moldau.services)")
-	f.StringVar(&s.firstUser, "first-user", "", "create this super user if the cluster has no SCRAM users yet")
+	f.StringVar(&s.firstUser, "first-user", "", "create this super user if the cluster has never had a SCRAM user")
 	f.StringVar(&s.firstPassword, "first-user-password-file", "", "file that contains the password of --first-user")
+	f.BoolVar(&s.resetFirstUser, "reset-first-user", false,
+		"set the password of --first-user even if the cluster has users, to recover from a lost password")
 	f.BoolVar(&s.hints, "hints", false, "print example commands after startup, even if the output is not a terminal")
 }
 
@@ -157,6 +160,8 @@ func (s *options) properties(c *cobra.Command) ([]config.Property, error) {
 // applyFirstUser configures the node to create the first user as a super user.
 func (s *options) applyFirstUser(cfg *config.Broker) error {
 	switch {
+	case s.resetFirstUser && (s.firstUser == "" || !cfg.IsBroker):
+		return errors.New("--reset-first-user requires --first-user and --first-user-password-file, on a broker")
 	case s.firstUser == "" && s.firstPassword == "":
 		return nil
 	case s.firstUser == "" || s.firstPassword == "":
@@ -167,6 +172,7 @@ func (s *options) applyFirstUser(cfg *config.Broker) error {
 		return err
 	}
 	cfg.FirstUser = &config.Credentials{User: s.firstUser, Password: password}
+	cfg.ResetFirstUser = s.resetFirstUser
 	if principal := acl.User(s.firstUser); !slices.Contains(cfg.SuperUsers, principal) {
 		cfg.SuperUsers = append(cfg.SuperUsers, principal)
 		if cfg.Authorize {

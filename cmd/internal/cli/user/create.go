@@ -22,6 +22,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin/aclpreset"
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/security/pemfile"
+	"github.com/moldau/moldau/internal/security/rulecheck"
 )
 
 // creation holds the flags of the create command.
@@ -29,6 +30,7 @@ type creation struct {
 	aclpreset.Application
 	client, output string
 	dryRun         *bool
+	keepACLs       *bool
 	expose         *clikit.Exposure
 }
 
@@ -56,6 +58,7 @@ To grant more later, use 'moldau acl add' with --producer or --consumer.`,
 	f.StringVar(&o.client, "client", "java", "format of the client file: java or librdkafka")
 	f.StringVar(&o.output, "output", "", "write the client file to this new `file`, with mode 0600")
 	o.dryRun = clikit.DryRunFlag(c)
+	o.keepACLs = keepACLsFlag(c)
 	o.expose = clikit.ExposeFlag(c)
 	return c
 }
@@ -64,10 +67,6 @@ func (o *creation) check(name string) error {
 	switch {
 	case !regexp.MustCompile(`^\w[\w.@-]*$`).MatchString(name):
 		return clikit.Usagef("invalid name %q: use letters, digits and the characters \"-_.@\"", name)
-	case strings.HasPrefix(name, "moldau-"):
-		return clikit.Usagef("invalid name %q: the prefix moldau- is reserved for nodes and services", name)
-	case name == acl.Anonymous.Name:
-		return clikit.Usagef("invalid name %q: its ACLs would apply to all unauthenticated clients", name)
 	case slices.Contains(o.Groups, "") || slices.Contains(o.TransactionalIDs, ""):
 		return clikit.Usagef("--group or --transactional-id has no value: provide a value or omit the flag")
 	case o.client != "java" && o.client != "librdkafka":
@@ -79,6 +78,9 @@ func (o *creation) check(name string) error {
 		if !aclpreset.ValidTopic(topic) {
 			return clikit.Usagef("invalid topic name %q: use letters, digits and the characters \"-_.\", and --prefixed instead of a pattern", topic)
 		}
+	}
+	if err := cmp.Or(rulecheck.UserName(name), rulecheck.ACLs(o.rules(name))); err != nil {
+		return clikit.Usagef("%v", err)
 	}
 	return nil
 }
@@ -108,9 +110,14 @@ func (o *creation) run(a *clikit.App, name string) error {
 		if err := o.expose.Check(ctx, client, rules); err != nil {
 			return err
 		}
-		existing, _ := client.ListACLs(ctx) // only for a warning; CreateACLs reports a cluster without ACLs
-		for _, warning := range excessPermissions(rules, existing) {
-			fmt.Fprintln(a.Err, "warning:", warning)
+		inherited, err := client.AccessOf(ctx, name)
+		if err != nil {
+			return err
+		}
+		isRequested := func(r acl.Rule) bool { return slices.Contains(rules, r) }
+		inherited.Grants = slices.DeleteFunc(inherited.Grants, isRequested)
+		if err := checkInherited(a, name, inherited.Lines(), *o.keepACLs); err != nil {
+			return err
 		}
 		if *o.dryRun {
 			a.Printlnf("would create user %s", name)
@@ -157,16 +164,6 @@ func (o *creation) print(a *clikit.App, name string, acls int, text []byte) erro
 		a.Printlnf("created user %s with %d ACLs, and wrote its client file %s", name, acls, o.output)
 		return nil
 	})
-}
-
-// excessPermissions describes what a new user may do beyond the apparent meaning of its ACLs.
-func excessPermissions(rules, existing []acl.Rule) (warnings []string) {
-	for _, r := range existing {
-		if r.Principal == rules[0].Principal && !slices.Contains(rules, r) { // 'user remove' keeps the ACLs
-			warnings = append(warnings, "an existing ACL also applies: "+r.String())
-		}
-	}
-	return warnings
 }
 
 // createUser sets the password last, so that the command can be repeated after a failure.

@@ -28,7 +28,8 @@ func TestCreate(t *testing.T) {
 		{"create b --produce t --output -", "bootstrap.servers="},
 		{"create c --produce t --format json", `"user": "c"`},
 		{"remove b", "removed"},
-		{"create b --consume t", `an existing ACL also applies: allow User:b write on topic "t"`},
+		{"create b --consume t", "would inherit"},
+		{"create b --consume t --keep-acls", `allow User:b write on topic "t"`},
 	} {
 		out := clitest.RunCommand(Command, append(strings.Split(step.line, " "), "--brokers", cluster.ListenAddrs()[0])...)
 		if !strings.Contains(out, step.want) {

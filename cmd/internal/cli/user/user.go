@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/codec/textfile"
+	"github.com/moldau/moldau/internal/security/rulecheck"
 )
 
 // Command returns the user command.
@@ -34,7 +35,7 @@ input. On a terminal, the command prompts for it.`,
 		Example: "  moldau user set alice\n  moldau user set alice --new-password-file alice.txt",
 	}
 	c.Flags().StringVar(&file, "new-password-file", "", "file that contains the new password")
-	dryRun := clikit.DryRunFlag(c)
+	dryRun, keepACLs := clikit.DryRunFlag(c), keepACLsFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
 		a.Needs(acl.Alter, acl.Cluster, "")
 		name, password := args[0], ""
@@ -47,8 +48,16 @@ input. On a terminal, the command prompts for it.`,
 			return err
 		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+			exists, err := client.UserExists(ctx, name)
+			if err == nil && !exists {
+				err = checkNew(ctx, a, client, name, *keepACLs)
+			}
+			if err != nil {
+				return err
+			}
 			if *dryRun {
-				return previewSet(ctx, a, client, name)
+				previewSet(a, name, exists)
+				return nil
 			}
 			if err := client.SetPassword(ctx, name, password); err != nil {
 				return err
@@ -60,16 +69,25 @@ input. On a terminal, the command prompts for it.`,
 	return c
 }
 
-func previewSet(ctx context.Context, a *clikit.App, client *admin.Client, name string) error {
-	switch exists, err := client.UserExists(ctx, name); {
-	case err != nil:
-		return err
-	case exists:
-		a.Printlnf("would replace the password of user %s", name)
-	default:
-		a.Printlnf("would create user %s", name)
+// checkNew accepts a super user, because a user who is listed in super.users is created with this command.
+func checkNew(ctx context.Context, a *clikit.App, client *admin.Client, name string, keepACLs bool) error {
+	err := rulecheck.UserName(name)
+	if err != nil {
+		return clikit.Usagef("%v", err)
 	}
-	return nil
+	access, err := client.AccessOf(ctx, name)
+	if err != nil {
+		return err
+	}
+	return checkInherited(a, name, access.Lines(), keepACLs || len(access.Removable()) == 0)
+}
+
+func previewSet(a *clikit.App, name string, exists bool) {
+	if exists {
+		a.Printlnf("would replace the password of user %s", name)
+		return
+	}
+	a.Printlnf("would create user %s", name)
 }
 
 func listCommand(a *clikit.App) *cobra.Command {
@@ -91,29 +109,6 @@ func listCommand(a *clikit.App) *cobra.Command {
 			})
 		},
 	}
-}
-
-func removeCommand(a *clikit.App) *cobra.Command {
-	c := &cobra.Command{
-		Use: "remove NAME", Short: "Delete a user's SCRAM credentials", Args: cobra.ExactArgs(1),
-		Long: "Delete a user's SCRAM credentials. Connections that are already authenticated stay open.",
-	}
-	dryRun := clikit.DryRunFlag(c)
-	c.RunE = func(_ *cobra.Command, args []string) error {
-		a.Needs(acl.Alter, acl.Cluster, "")
-		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
-			if err := client.DeleteUser(ctx, args[0], *dryRun); err != nil {
-				return err
-			}
-			action := "removed"
-			if *dryRun {
-				action = "would remove"
-			}
-			a.Printlnf("%s the password of user %s", action, args[0])
-			return nil
-		})
-	}
-	return c
 }
 
 // promptPassword reads the first line of the standard input. On a terminal it

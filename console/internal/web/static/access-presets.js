@@ -1,7 +1,7 @@
 // The dialogs that grant the ACLs of a producer or a consumer, to a new or an existing user.
 /** @import { Context } from './page.js' */
-/** @import { Access, Acl } from './types.js' */
-import { exposureField, grants, principalName } from './acls.js';
+/** @import { Access, Acl, UserAccess } from './types.js' */
+import { accessList, confirmation, exposureField, grants, principalName } from './acls.js';
 import { button, dialog, errorMessage, field, form, h, render } from './dom.js';
 import { count } from './format.js';
 import { manualLink } from './manual-link.js';
@@ -32,6 +32,7 @@ function presetFields(c, who, type) {
   const preview = async (id) => {
     const content = await send('dry=1&').then(({ rules }) => [
       h('div', { class: 'card', tabindex: 0 }, h('h2', null, `Grants ${count(rules.length, 'ACL')}`), grants(rules)),
+      rules[0]?.principal === 'User:*' && h('p', { class: 'note' }, 'These ACLs apply to all users.'),
     ], (err) => h('small', { class: 'error' }, errorMessage(err)));
     if (id === latest) render(result, content);
   };
@@ -69,13 +70,26 @@ export function createUser(c) {
   dialog('Create user', (close) => {
     const name = h('input', { required: true, autofocus: true, autocomplete: 'off' }), password = h('input', { type: 'password', required: true, autocomplete: 'new-password' });
     const preset = presetFields(c, name, 'User:');
-    return form('Create', [h('div', { class: 'field-pairs' }, field('Username', name), field('Password', password)), preset.element], async () => {
+    const inherited = h('div'), keep = confirmation('keep-acls', 'Let the new user have this access');
+    name.addEventListener('input', () => {
+      keep.input.checked = false;
+      render(inherited);
+    });
+    const credentials = h('div', { class: 'field-pairs' }, field('Username', name), field('Password', password));
+    return form('Create', [credentials, preset.element, inherited], async () => {
       const username = name.value.trim();
       /** @type {Access} */
       const { users } = await c.get('/access');
       if (users.some((user) => user.name === username)) throw new Error(`The user ${username} already exists. Change its password on its page.`);
+      /** @type {UserAccess} */
+      const { access, invalidName } = await c.get('/users/access?name=' + encodeURIComponent(username));
+      if (invalidName) throw new Error(invalidName);
+      if (access.length && !keep.input.checked) {
+        render(inherited, [accessList(access), keep.element]);
+        throw new Error(`The name ${username} already has access. Accept it, or delete it on the name’s page.`);
+      }
       if (!preset.isEmpty()) await preset.grant(); // The password comes last, so that the form can be submitted again after a failure.
-      await c.send('POST', '/users', { name: username, password: password.value });
+      await c.send('POST', '/users?keep-acls=true', { name: username, password: password.value });
       close();
       navigate(link(c, 'access', 'User:' + username));
     }, button('Cancel', close));

@@ -2,10 +2,12 @@
 /** @import { Refresh } from './acls.js' */
 /** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
-/** @import { Access } from './types.js' */
+/** @import { Access, UserAccess } from './types.js' */
 import { grantAccess } from './access-presets.js';
-import { aclTable, byImportance, checkAccess, createAcl, isService, principalName } from './acls.js';
-import { button, confirmByName, dialog, field, form, h, toast } from './dom.js';
+import {
+  accessList, aclTable, byImportance, checkAccess, confirmation, createAcl, isService, principalName,
+} from './acls.js';
+import { asyncButton, button, confirmByName, dialog, field, form, h, toast } from './dom.js';
 import { empty, link, navigate, poll } from './page.js';
 import { editQuota, quotaTable } from './quotas.js';
 
@@ -43,22 +45,41 @@ function password(c, name, a, refresh) {
   const user = a.users.find((other) => other.name === name), label = user ? 'Change password' : 'Set password';
   const change = () => dialog(`${label} of ${name}`, (close) => {
     const input = h('input', { type: 'password', required: true, autocomplete: 'new-password', autofocus: true });
-    return form(label, field('New password', input), async () => {
-      await c.send('POST', '/users', { name, password: input.value });
+    const inherited = h('div');
+    if (!user) {
+      c.get('/users/access?name=' + encodeURIComponent(name)).then((/** @type {UserAccess} */ { access }) => {
+        if (access.length) inherited.append(h('p', null, 'The user gets this access:'), accessList(access));
+      }, () => {}); // Without the list, the console rejects the change.
+    }
+    return form(label, [field('New password', input), inherited], async () => {
+      await c.send('POST', `/users?keep-acls=${inherited.hasChildNodes()}`, { name, password: input.value });
       close();
       toast(`The password of ${name} is set.`);
       await refresh();
     }, button('Cancel', close));
   });
-  const remove = () => confirmByName({
-    name, title: `Delete user ${name}?`, label: 'Delete user', text: 'The user can no longer sign in with a password. Its ACLs and quotas remain, and apply to a later user with this name.',
-  }, async () => {
-    await c.send('DELETE', '/users?name=' + encodeURIComponent(name));
-    navigate(link(c, 'access'));
-  });
   return [
-    heading('Password', c.may('cluster:alter') && [button(label, change), user && button('Delete user', remove, { class: 'danger' })]),
+    heading('Password', c.may('cluster:alter') && [
+      button(label, change), user && asyncButton('Delete user', () => deleteUser(c, name), { class: 'danger' }),
+    ]),
     h('p', { class: 'muted' }, user ? `The user can sign in with ${(user.mechanisms ?? []).join(' or ')}.`
       : a.usersError || 'The cluster stores no password for this user, who may still sign in with a certificate, a token or Kerberos.'),
   ];
+}
+
+/** @param {Context} c @param {string} name */
+async function deleteUser(c, name) {
+  const search = '?name=' + encodeURIComponent(name);
+  /** @type {UserAccess} */
+  const { removable, lastAdministrator } = await c.get('/users/access' + search);
+  const acls = confirmation('remove-acls', 'Also delete this access, which a later user with the name would inherit');
+  const last = confirmation('last-administrator', 'Delete the last administrator, although that can lock everyone out');
+  confirmByName({
+    name, title: `Delete user ${name}?`, label: 'Delete user',
+    text: 'The user’s connections and sessions end, and its password and delegation tokens are deleted.',
+    details: [removable.length ? [acls.element, accessList(removable)] : null, lastAdministrator && last.element],
+  }, async () => {
+    await c.send('DELETE', `/users${search}&${acls.parameter()}&${last.parameter()}`);
+    navigate(link(c, 'access'));
+  });
 }

@@ -145,13 +145,20 @@ export function checkAccess(c, who) {
   });
 }
 
-/** Creates the checkbox that permits ACLs on the state topics of services, and its query parameter. */
-export function exposureField() {
+/**
+ * Creates a checkbox that confirms a change, and its query parameter.
+ * @param {string} name The name of the parameter. @param {string} label
+ */
+export function confirmation(name, label) {
   const input = h('input', { type: 'checkbox' });
-  const label = 'Expose the state of services: the passwords of all connectors, and all schemas and queries';
-  const parameter = () => `expose-service-state=${input.checked}`;
-  return { element: h('label', { class: 'check' }, input, label), parameter };
+  return { input, element: h('label', { class: 'check' }, input, label), parameter: () => `${name}=${input.checked}` };
 }
+
+export const exposureField = () => confirmation('expose-service-state',
+  'Expose the state of services: the passwords of all connectors, and all schemas and queries');
+
+/** @param {string[]} lines */
+export const accessList = (lines) => h('ul', null, lines.map((line) => h('li', { class: 'wrap' }, line)));
 
 /** @param {Context} c @param {Refresh} refresh @param {Partial<Acl>} [of] The initial values. */
 export function createAcl(c, refresh, of = {}) {

@@ -125,7 +125,8 @@ async function showRestore(c, point) {
   const newStore = h('input'), start = h('code', { class: 'command' });
   const update = () => {
     const set = newStore.value.trim() && ` --set moldau.store.url=${shellQuote(newStore.value.trim())}`;
-    start.textContent = `moldau start --restore ${shellQuote(store || 'STORE_URL')} --source-cluster ${shellQuote(clusterId)} ${at}${set} --data restored`;
+    const source = `--restore ${shellQuote(store || 'STORE_URL')} --source-cluster ${shellQuote(clusterId)}`;
+    start.textContent = `moldau start --config server.properties ${source} ${at}${set} --data restored`;
     command.textContent = `moldau backup restore --topic ${shellQuote(topic.value.trim() || 'TOPIC')} ${at}${renamed.value.trim() && ' --as ' + shellQuote(renamed.value.trim())}`;
   };
   update();
@@ -134,7 +135,9 @@ async function showRestore(c, point) {
     h('h2', null, 'Restore one topic into this cluster'),
     field('Topic', topic), field('New name', renamed, 'A restore never overwrites a topic.'), command,
     h('h2', null, 'Restore the whole cluster'),
-    h('p', null, 'Start each node of a new cluster with a new data directory. Add --drill to keep connectors and mirrors paused.',
+    h('p', null, 'Run this command for each node of a new cluster, with a new data directory. ',
+      'Each node’s server.properties must have its voters, TLS, authentication and authorizer, ',
+      'because a backup does not contain them. Add --drill to keep connectors and mirrors paused.',
       store ? null : ' Replace STORE_URL with the brokers’ moldau.store.url.'),
     field('Object store of the new cluster', newStore, 'The URL of a new, empty location. It is required if the backup has tiered topics.'), start,
     h('div', { class: 'buttons' }, button('Close', close))));

@@ -194,6 +194,7 @@
 /** @typedef {{name: string, mechanisms: string[] | null}} User */
 /** @typedef {{who: string, of: Record<string, string>, values: Partial<Record<string, number>>}} Quota */
 /** @typedef {{rules: Acl[], rulesError: string, rulesWarning?: string, users: User[], usersError: string, quotas: Quota[], quotasError: string}} Access */
+/** @typedef {{access: string[], removable: string[], lastAdministrator: boolean, invalidName: string}} UserAccess */
 /** @typedef {{allowed: boolean, why: string, notes?: string[]}} AccessDecision */
 
 // The Schema Registry's REST API.

@@ -822,6 +822,13 @@ func Rows() []Row {
 			Encoding:   "Time of the first removal of objects in milliseconds int64, then the topic name.",
 			Permission: metadataLog,
 		},
+		{
+			Name: "EntryUserRemoved", Kind: Entry, Text: "users/removed", Since: "0.6.0",
+			Messages:   []string{"TagEntries"},
+			Purpose:    "records that a user was removed, so that no node creates the first user again.",
+			Encoding:   "Empty.",
+			Permission: metadataLog,
+		},
 
 		// Reserved values of Kafka's fields.
 		{
