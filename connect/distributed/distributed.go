@@ -195,7 +195,7 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 	herd.Worker = worker.New(worker.Config{
 		User: user, Connectors: connectors, Converters: Converters(set), Group: set.Text("group.id"), FlushInterval: set.Millis("offset.flush.interval.ms"),
 		StopTime: set.Millis("task.shutdown.graceful.timeout.ms"), ExactlyOnce: strings.EqualFold(set.Text("exactly.once.source.support"), "enabled"),
-		StateTopics: []string{configLog.Topic, offsetLog.Topic, statusLog.Topic},
+		ConfigTopic: configLog.Topic,
 	}, worker.Edges{
 		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger,
 		HTTP:    httpclient.WithoutProxy(h.HTTP()), // converters call the registry directly, like the other services

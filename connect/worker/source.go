@@ -271,7 +271,7 @@ func (s *sourceRun) produce(ctx context.Context, out *kgo.Record, number int) er
 	if out.Topic == "" {
 		return errors.New("a transform left a record without a topic")
 	}
-	if slices.Contains(s.StateTopics, out.Topic) { // a record there could reconfigure another connector
+	if out.Topic == s.ConfigTopic { // a record there could reconfigure another connector
 		return fmt.Errorf("cannot write to topic %s, because it holds the state of the workers", out.Topic)
 	}
 	if !s.seen(out.Topic) {

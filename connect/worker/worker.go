@@ -76,7 +76,7 @@ type Config struct {
 	Converters    map[string]string // defaults of connectors, such as key.converter and consumer.session.timeout.ms
 	Group         string            // prefix of the transactional IDs
 	User          string            // the worker's user in messages; empty if it is unknown
-	StateTopics   []string          // the worker's own topics, to which no source may write
+	ConfigTopic   string            // no source may write to it; empty for a standalone worker
 	FlushInterval time.Duration
 	StopTime      time.Duration // time allowed for a task to stop gracefully
 	ExactlyOnce   bool          // applies to sources

@@ -68,6 +68,25 @@ func TestTrialOnOneMachine(t *testing.T) {
 	})
 }
 
+// TestLostPasswordOfGeneratedCluster removes the administrator, and follows the page about a lost password.
+func TestLostPasswordOfGeneratedCluster(t *testing.T) {
+	peer.Heavy(t)
+	hosts.Run(t, func(*hosts.Network) {
+		p := newMachine(t)
+		p.expect("moldau cluster init --hosts 127.0.0.1 --with none", true, "")
+		p.start("moldau start --config cluster/hosts/127.0.0.1/server.properties")
+		p.await("moldau user list", "admin")
+		p.expect("moldau user remove admin", false, "last administrator")
+		p.expect("moldau user remove admin --yes", true, "removed")
+		p.expect("moldau user list", false, "SASL_AUTHENTICATION_FAILED")
+		_, pages := manualPages(t)
+		block := codeBlock.FindStringSubmatch(pages["reset-a-lost-password.md"])[3]
+		p.expect("set -e\n"+strings.ReplaceAll(block, "kafka1", "127.0.0.1"), true, "set the password")
+		const login = " -b 127.0.0.1:9092 --tls-ca cluster/ca.pem --user admin --password-file admin.password"
+		p.expect("moldau user list"+login, true, "admin")
+	})
+}
+
 // TestServicesOnLoopback starts services on two hosts without authentication.
 func TestServicesOnLoopback(t *testing.T) {
 	peer.Heavy(t)
