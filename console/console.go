@@ -127,6 +127,7 @@ func run(ctx context.Context, h *service.Host) error {
 			h.Logger.Warn("the console stopped before its reassignments were complete", "error", err)
 		}
 	}()
+	all.Go(func() { handler.WatchMasks(ctx, h.ReportMasks) })
 	mux.Handle("/api/", handler)
 	mux.Handle("/", web.Handler(h.Settings.Text("moldau.console.url")))
 	h.Ready()

@@ -94,9 +94,7 @@ func parseMasks(list []string) (masks []api.Mask, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("invalid value %+q for setting %s: %w", text, masksSetting, err)
 		}
-		for _, steps := range readings(path) {
-			masks = append(masks, api.Mask{Topic: topic, Path: steps})
-		}
+		masks = append(masks, api.Mask{Text: text, Topic: topic, Paths: readings(path)})
 	}
 	return masks, nil
 }

@@ -32,7 +32,9 @@ func TestMaskPaths(t *testing.T) {
 		masks, err := parseMasks([]string{text})
 		var got []string
 		for _, mask := range masks {
-			got = append(got, mask.Topic+":"+strings.Join(mask.Path, "."))
+			for _, path := range mask.Paths {
+				got = append(got, mask.Topic+":"+strings.Join(path, "."))
+			}
 		}
 		topic, _, _ := strings.Cut(text, ":")
 		if err != nil || !slices.Equal(got, strings.Split(topic+":"+strings.ReplaceAll(want, ",", ","+topic+":"), ",")) {

@@ -115,3 +115,11 @@ func (s *schemas) version(ctx context.Context, subject string, version int) (sch
 	}
 	return registered.Codec.Schema(), nil
 }
+
+func (s *schemas) latestVersion(ctx context.Context, subject string) (int, error) {
+	latest, err := s.registry.Version(ctx, subject, -1)
+	if err != nil {
+		return 0, err
+	}
+	return latest.Version, nil
+}

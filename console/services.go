@@ -51,6 +51,7 @@ func attachServices(h *service.Host, c *api.Cluster) error {
 	}
 	s := &schemas{registry: codecs, lifetime: h.Life, clock: h.Clock}
 	c.DecoderOf, c.EncoderOf, c.SchemaOf = s.decoder, s.encoder, s.version
+	c.LatestVersionOf = s.latestVersion
 	return nil
 }
 

@@ -40,7 +40,8 @@ func moldauEntries() []Entry {
 		{Name: "moldau.audit.topic", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium,
 			Doc: "The topic to which brokers copy moldau.audit.file, for use with 'moldau audit verify --topic'. An empty value disables the copy."},
 		{Name: "moldau.first.user", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium,
-			Doc: "The user to create if the cluster has never had a SCRAM user, like --first-user. List it in super.users."},
+			Doc: "The user to create if the cluster has never had a SCRAM user, like --first-user. " +
+				"List it in super.users."},
 		{Name: "moldau.first.user.password", Type: Password, Scope: ScopeBroker, Importance: Medium, Sensitive: true,
 			Doc: "The initial password of moldau.first.user. It does not change the password of an existing user."},
 		{Name: "moldau.encryption.key", Type: List, Scope: ScopeBroker, Default: value(""), Importance: Medium, Protects: true,

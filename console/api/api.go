@@ -47,6 +47,8 @@ type Cluster struct {
 	// SchemaOf returns a version of a subject, or the latest one for -1. If it is nil, the pages show no
 	// fields or samples, and imported CSV cells stay strings.
 	SchemaOf func(ctx context.Context, subject string, version int) (schema.Schema, error)
+	// LatestVersionOf returns the number of a subject's latest version. It is required if SchemaOf is set.
+	LatestVersionOf func(ctx context.Context, subject string) (int, error)
 	// Encoder serializes JSON with the latest schema of a subject. It is used only if EncoderOf is
 	// nil, and is called for each record.
 	Encoder func(ctx context.Context, subject string, text []byte) ([]byte, error)
@@ -89,20 +91,15 @@ type Config struct {
 	SearchRate int64
 }
 
-// Mask hides part of each record in the matching topics.
-type Mask struct {
-	Topic string // a topic name, or a prefix followed by *
-	Path  []string
-}
-
 // API serves the requests below /api/.
 type API struct {
 	Config
-	activity activity
-	probes   probes
-	facts    factCache
-	mover    mover
-	mux      *http.ServeMux
+	activity  activity
+	probes    probes
+	facts     factCache
+	mover     mover
+	presences presenceCache
+	mux       *http.ServeMux
 }
 
 // New returns an API for the given configuration.

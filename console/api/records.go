@@ -5,36 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/console/records"
-	"github.com/moldau/moldau/internal/service"
 )
 
 const (
 	foundMax    = 500       // maximum number of records that a search returns
 	exportedMax = 1_000_000 // maximum number of records in an export
 )
-
-// masks returns the masks that apply to the caller in the request's topic.
-func (r *request) masks() records.Masks { return r.masksOf(r.PathValue("topic")) }
-
-// masksOf returns the masks that apply to the caller in a topic.
-func (r *request) masksOf(topic string) (m records.Masks) {
-	if c := service.CallerOf(r.Context()); c != nil && c.Name != "" && slices.Contains(r.api.Unmasked, c.Name) {
-		return nil
-	}
-	for _, mask := range r.api.Masks {
-		if beginning, ok := strings.CutSuffix(mask.Topic, "*"); mask.Topic == topic || ok && strings.HasPrefix(topic, beginning) {
-			m = append(m, mask.Path)
-		}
-	}
-	return m
-}
 
 // reader returns a Reader of committed records. With the parameter uncommitted, it also reads the
 // records of aborted and open transactions, unless the parameter committed is set too.

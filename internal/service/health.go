@@ -62,6 +62,7 @@ func (h *Host) reportHealth(metrics prometheus.Gatherer) (stop func(deliberate b
 			send(healthapi.Service{
 				Kind: h.def.Name, URL: h.URL, Group: group, UptimeMs: now.Sub(started).Milliseconds(), Unready: h.httpServer.state(), ScrapeAuth: h.httpServer.metrics.auth(),
 				Metrics: series.Sample(gathered, now, healthapi.RequestBytesMax/2), Usage: used,
+				Masks: h.reportedMasks(),
 			})
 			h.Clock.Sleep(healthapi.Interval, ctx.Done())
 		}
@@ -74,6 +75,16 @@ func (h *Host) reportHealth(metrics prometheus.Gatherer) (stop func(deliberate b
 			send(healthapi.Service{Kind: h.def.Name, URL: h.URL, Stopped: true})
 		}
 	}, nil
+}
+
+// ReportMasks sets the masks in the following health reports.
+func (h *Host) ReportMasks(masks []healthapi.Mask) { h.masks.Store(&masks) }
+
+func (h *Host) reportedMasks() []healthapi.Mask {
+	if masks := h.masks.Load(); masks != nil {
+		return *masks
+	}
+	return nil
 }
 
 // announcer sends health reports to all brokers.

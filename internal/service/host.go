@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
 // Host provides a running service with its settings, Kafka clients and HTTP server.
@@ -53,6 +55,7 @@ type Host struct {
 	firstReady chan struct{}      // closed by once
 	startMs    int64
 	counters   *counters
+	masks      *atomic.Pointer[[]healthapi.Mask]
 	fail       context.CancelCauseFunc // cancels the context of Definition.Run
 }
 
@@ -64,6 +67,7 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 		ReadFile: edges.ReadFile, Logger: edges.Logger, Settings: settings, def: def, edges: edges,
 		Memory:  budget.New(),
 		clients: &clients{}, once: new(sync.Once), firstReady: make(chan struct{}), startMs: edges.Clock.Wall(), counters: &counters{},
+		masks: new(atomic.Pointer[[]healthapi.Mask]),
 	}
 	bootstrap, err := settings.bootstrap()
 	if err != nil {

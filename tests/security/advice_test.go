@@ -206,7 +206,8 @@ func TestConnectorOwnerReadsNoSecret(t *testing.T) {
 
 	s.file("lines", "a line\n")
 	s.expectAll("bob", []expectation{{
-		`connect PUT /connectors/out/config {"connector.class":"file-source","file":"DIR/lines","topic":"connect-configs"}`,
+		`connect PUT /connectors/out/config {"connector.class":"file-source","file":"DIR/lines",` +
+			`"topic":"connect-configs"}`,
 		200, "",
 	}, {"connect PUT /connectors/out/resume", 403, "alter"}})
 	s.prepare("connect PUT /connectors/out/resume")

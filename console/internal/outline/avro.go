@@ -28,6 +28,7 @@ func avroStructures(t *schema.AvroType) (found []structure) {
 	return []structure{{t, func() (fields []Field) {
 		for _, f := range t.Fields {
 			row := Field{Name: f.Name, Type: avroTypeName(f.Type), Required: f.Default == nil, nested: avroStructures(f.Type)}
+			row.open = strings.Contains(row.Type, "map<")
 			if f.Default != nil {
 				row.Default = f.Default.String()
 			}

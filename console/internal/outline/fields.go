@@ -24,7 +24,9 @@ type Field struct {
 	// Recursive is set if the field's type contains the field. Its nested fields are not repeated.
 	Recursive bool `json:"recursive,omitempty"`
 
-	nested []structure
+	nested   []structure
+	jsonName string // of a Protobuf field
+	open     bool   // the value can have fields that the schema does not name
 }
 
 // structure is a record, an object or a message.
@@ -36,26 +38,33 @@ type structure struct {
 // Fields returns the fields of a schema, each followed by its nested fields. It also reports whether it
 // has omitted fields because of its limit.
 func Fields(s schema.Schema) (fields []Field, truncated bool, err error) {
-	var roots []structure
+	roots, err := rootsOf(s)
+	if err != nil {
+		return nil, false, err
+	}
+	t := table{rows: []Field{}}
+	t.add(roots, 0)
+	return t.rows, t.truncated, nil
+}
+
+func rootsOf(s schema.Schema) (roots []structure, err error) {
 	switch s := s.(type) {
 	case *schema.AvroSchema:
 		roots = avroStructures(s.Root)
 	case *schema.JSONSchema:
 		root, err := s.Compiled()
 		if err != nil {
-			return nil, false, err
+			return nil, err
 		}
 		roots = jsonStructures(s, root)
 	case *schema.ProtobufSchema:
 		message, err := firstMessage(s)
 		if err != nil {
-			return nil, false, err
+			return nil, err
 		}
 		roots = []structure{protobufStructure(message)}
 	}
-	t := table{rows: []Field{}}
-	t.add(roots, 0)
-	return t.rows, t.truncated, nil
+	return roots, nil
 }
 
 type table struct {

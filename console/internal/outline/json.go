@@ -98,6 +98,7 @@ func jsonStructures(s *schema.JSONSchema, root *jsonschema.Schema) (found []stru
 			}
 			for _, name := range propertyNames(s, part) {
 				row := jsonRow(s, name, part.Properties[name])
+				row.open = len(row.nested) == 0
 				row.Required = slices.ContainsFunc(applying, func(p *jsonschema.Schema) bool { return slices.Contains(p.Required, name) })
 				fields = append(fields, row)
 			}

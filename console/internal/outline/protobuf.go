@@ -41,6 +41,8 @@ func protobufStructure(m protoreflect.MessageDescriptor) structure {
 
 func protobufRow(f protoreflect.FieldDescriptor) Field {
 	row := Field{Name: string(f.Name()), Type: protobufTypeName(f), Required: f.Cardinality() == protoreflect.Required}
+	row.jsonName = f.JSONName()
+	row.open = f.IsMap() || (f.Message() != nil && isStandard(f.Message()))
 	item, oneof := f, f.ContainingOneof()
 	switch {
 	case f.IsMap():

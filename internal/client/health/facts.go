@@ -31,7 +31,9 @@ type Facts struct {
 	Transactions []Transaction
 	// Connectors is the response of Connect's REST API, or nil.
 	Connectors map[string]connectclient.Entry
-	Gaps       []Gap
+	// UnmatchedMasks lists the console's masks that match nothing in a sample of records.
+	UnmatchedMasks []string
+	Gaps           []Gap
 	// History is set by a caller that watches the cluster continuously.
 	History *History
 }

@@ -74,7 +74,11 @@ type check struct {
 }
 
 func checks() []check {
-	return slices.Concat(clusterChecks(), hostChecks(), storageChecks(), waitChecks(), credentialChecks(), clientChecks(), schemaChecks(), serviceChecks(), connectChecks(), sqlChecks(), mirrorChecks(), balancerChecks(), riskChecks())
+	return slices.Concat(
+		clusterChecks(), hostChecks(), storageChecks(), waitChecks(), credentialChecks(), clientChecks(),
+		schemaChecks(), serviceChecks(), maskChecks(), connectChecks(), sqlChecks(), mirrorChecks(), balancerChecks(),
+		riskChecks(),
+	)
 }
 
 const (

@@ -89,6 +89,7 @@ type Service struct {
 	// Group is equal among the instances that call each other.
 	Group string `json:"group,omitempty"`
 	Usage *Usage `json:"usage,omitempty"`
+	Masks []Mask `json:"masks,omitempty"` // of a console
 	Metrics
 
 	// The broker sets the remaining fields.

@@ -30,7 +30,7 @@ type Config struct {
 	Client  *kgo.Client
 	Clock   clock.Clock
 	Timeout time.Duration // of each step
-	// Configs also gathers the brokers' configurations, which only risks need.
+	// Configs also gathers the brokers' configurations, which only risks need, and samples masked topics.
 	Configs bool
 	// Restricted omits the requests that need a permission on the cluster, and reports them as denied.
 	// Repeated denials would fill the audit log.
@@ -89,6 +89,9 @@ func (g *gatherer) run(ctx context.Context) {
 		all.Go(func() { g.step(ctx, "connectors", g.connectors) })
 	}
 	g.step(ctx, "transactions", g.transactions)
+	if g.Configs {
+		g.step(ctx, "the records of masked topics", g.masks)
+	}
 	// The broker forwards these requests. One that hangs delays all later requests on its connection.
 	g.privileged(ctx, "the quorum", g.quorum)
 	g.privileged(ctx, "backups", g.backup)
