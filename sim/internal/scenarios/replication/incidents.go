@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
@@ -35,6 +36,7 @@ type incident struct {
 	copiesLost int               // see Plan
 	own        []config.Property // properties of each node
 	racks      int               // number of racks; consumers fetch from their own rack
+	level      metaimage.Level   // of the cluster; 0 means the newest
 	// more returns clients in addition to the standard ones.
 	more func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor
 }
@@ -86,6 +88,7 @@ func (p incident) nodeConfigs(d *harness.Draw) []world.NodeConfig {
 	for i := range nodes {
 		nodes[i].Own = append(nodes[i].Own, config.Property{Name: "replica.lag.time.max.ms", Value: fmt.Sprint(incidentLag.Milliseconds())})
 		nodes[i].Own = append(nodes[i].Own, p.own...)
+		nodes[i].Tuning.FirstLevel = int16(p.level)
 	}
 	if p.racks > 0 {
 		draws.Racked(nodes, p.racks)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/actor/operations"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -86,8 +87,9 @@ func MissedElection() harness.Scenario {
 }
 
 // LateDivergence reproduces KAFKA-13207. The second partition keeps the follower's connection open.
+// The cluster is at level 4, at which a preferred election does not wait for the short replica.
 func LateDivergence() harness.Scenario {
-	return incident{brokers: 2, minInsync: 1, partitions: 2}.scenario("late-divergence",
+	return incident{brokers: 2, minInsync: 1, partitions: 2, level: clusterlevel.Version05}.scenario("late-divergence",
 		"a response that asks a follower to truncate arrives after that follower has become the leader: it keeps its log (KAFKA-13207)",
 		func(s *harness.Stage, leader *world.Node, others []*world.Node) {
 			short := others[0]
