@@ -129,7 +129,8 @@ func (m *Machine) userRemovals(changes []metarecord.Record) (records []metarecor
 		}
 	}
 	const key = extension.EntryUserRemoved
-	if isPerson && m.img.Entry(key) == nil && m.img.Level() >= clusterlevel.Version05 { // version 0.5 ignores it
+	// Version 0.5 would refuse to export a cluster with this entry to Kafka.
+	if isPerson && m.img.Entry(key) == nil && m.img.Level() >= clusterlevel.Version06 {
 		records = append(records, &metarecord.NoOp{Entries: []metarecord.Entry{m.img.NextEntry(key, nil)}})
 	}
 	return records

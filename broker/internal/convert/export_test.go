@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 var self = raftmeta.Peer{Node: 1, Directory: kafka.UUID{9}}
@@ -67,6 +68,7 @@ func TestExport(t *testing.T) {
 	change.Doubtful = []metarecord.DoubtfulReplica{{BrokerID: 1, End: 5}, {BrokerID: 2, End: 6}}
 	majority := topicConfig("holed", minInsync, "2")
 	majority.Derived = true
+	appendEntry(t, fsys, &metarecord.NoOp{Entries: []metarecord.Entry{{Key: extension.EntryUserRemoved, Version: 1}}})
 	appendEntry(t, fsys, change, majority, &metarecord.BeginTransaction{}, aclOf("User:zoe"))
 	check(t, exportAlone(fsys))
 	if err := startable(fsys); err == nil || !strings.Contains(err.Error(), "moldau import") {

@@ -89,6 +89,7 @@ func (ex *exporter) checkFeatures(img *metaimage.Image) {
 	for e := range img.Entries("") {
 		switch kind, _, _ := strings.Cut(e.Key, "/"); {
 		case seen[kind] || e.Key == originKey || kind == "store" || kind == "quorum" || kind == "state-topic":
+		case kind == "users": // only Moldau creates a first user
 		case kind == "backup":
 			seen[kind] = true
 			ex.report.warn("Kafka does not continue the cluster's backups")
