@@ -31,6 +31,16 @@ func (s *session) runNexmark(ctx context.Context, part string, v nexmark.Variant
 	if v.Live {
 		c.Events = int64(nexmarkLiveEvents * s.scale)
 	}
+	var earlier []nexmark.Result
+	if s.baselineBinary != "" {
+		old := c
+		old.Binary, old.Data = s.baselineBinary, filepath.Join(s.data, part+"-baseline")
+		old.Emit = func(r any) error { return c.Emit(map[string]any{"baseline": r}) }
+		earlier, err = s.measureNexmark(ctx, old, part+"-baseline-node")
+		if err != nil {
+			return err
+		}
+	}
 	if s.options.kafka && v == nexmark.Base {
 		root, err := peer.Root()
 		if err != nil {
@@ -42,11 +52,19 @@ func (s *session) runNexmark(ctx context.Context, part string, v nexmark.Variant
 			s.logf("SKIPPED: Flink is not measured: %v", err)
 		}
 	}
-	if c.Broker, err = s.node(part + "-node"); err != nil {
-		return err
+	results, err := s.measureNexmark(ctx, c, part+"-node")
+	nexmark.WriteTable(s.table, v, results)
+	return errors.Join(err, nexmark.WriteChanges(s.table, earlier, results))
+}
+
+// measureNexmark runs the queries with a node of the same binary.
+func (s *session) measureNexmark(ctx context.Context, c nexmark.Config, name string) (_ []nexmark.Result, err error) {
+	owner := *s
+	owner.binary = c.Binary
+	c.Broker, err = owner.node(name)
+	if err != nil {
+		return nil, err
 	}
 	defer func() { err = errors.Join(err, c.Broker.Stop()) }()
-	results, err := c.Run(ctx)
-	nexmark.WriteTable(s.table, v, results)
-	return err
+	return c.Run(ctx)
 }
