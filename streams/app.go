@@ -163,9 +163,6 @@ func (a *App) run(ctx context.Context) error {
 	}
 	defer cl.Close()
 	a.misplacements.use(cl)
-	for _, warning := range a.built.Warnings {
-		a.cfg.Logger.Warn("the topology has an inexact operator", "cause", warning)
-	}
 	if err := a.prepare(ctx, cl, a.checkStart); err != nil {
 		return whileRunning(ctx, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -20,7 +21,6 @@ type Builder struct {
 	app             string
 	nodes           []*node
 	errs            []error
-	warnings        []string
 	codecs          map[reflect.Type]any
 	stores          map[string]*engine.StoreSpec
 	types           map[string]string // key and value types by store
@@ -34,7 +34,7 @@ type Builder struct {
 	frozen          bool            // Watermarks.Frozen
 	inexactJoins    bool            // Watermarks.InexactJoins
 	segmented       bool            // Watermarks.Segmented
-	joinGraceMs     int64           // Watermarks.JoinGrace
+	joinGrace       time.Duration   // see graceMs
 	allTimed        bool            // see LimitAllEventTimes
 	origins         bool            // see KeepOrigins
 	keepPartitions  bool            // see KeepPartitions
@@ -70,6 +70,7 @@ type node struct {
 	colocated *node
 	watched   bool        // its port tracks the record in flight (see diamond.go)
 	keyCodec  any         // of an input topic
+	keepsKeys bool        // of a repartition topic: its records were already partitioned by their keys
 	keyed     *keyedInput // see route.go
 }
 
@@ -210,8 +211,9 @@ func (b *Builder) Build() (*Topology, error) {
 	if len(b.errs) > 0 {
 		return nil, errors.Join(b.errs...)
 	}
-	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together(), IdleMs: b.idleMs, Current: b.current, Warnings: b.warnings}
-	plan.ImplicitWatermarks = b.implicit && b.idleMs > 0
+	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together(), IdleMs: b.idleMs, Current: b.current}
+	graced := slices.ContainsFunc(b.nodes, func(n *node) bool { return n.lookup && n.timed && !n.ordered })
+	plan.ChangedDefaults = (b.implicit && b.idleMs > 0) || graced
 	b.setDepths()
 	b.markTimed()
 	b.setUpstream()

@@ -3,6 +3,7 @@ package streams
 import (
 	"log/slog"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -110,7 +111,8 @@ type Config struct {
 	// Replication is the replication factor of the topics that the application creates. Zero means
 	// the cluster default.
 	Replication int16
-	Logger      *slog.Logger
+	// Logger receives the log. By default, warnings and errors go to standard error, such as those about late records.
+	Logger *slog.Logger
 }
 
 func (c *Config) defaults(app string) {
@@ -137,7 +139,7 @@ func (c *Config) defaults(app string) {
 		c.Replication = -1
 	}
 	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
+		c.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	}
 }
 

@@ -151,6 +151,35 @@ func referenced(in, other textStream) textStream {
 	return streams.JoinForeign(in.ToTable("l"), other.ToTable("r"), "j", key, concat).ToStream()
 }
 
+// atOnce gives all records but the last ones the same 40 ms.
+func atOnce(s textStream) textStream {
+	return s.ExtractTimestamp(func(k, _ string) time.Time {
+		if k == "last" {
+			return at(closingSecond)
+		}
+		return at(0).Add(time.Duration(k[0]%4) * 10 * time.Millisecond)
+	})
+}
+
+// manyPartners joins each of the two last records with all other records.
+func manyPartners(w streams.JoinWindow, j streams.Joiner[string, string, string]) func(_, _ textStream) textStream {
+	return func(in, other textStream) textStream {
+		oneKey := func(s textStream) textStream { // Transform needs no repartition topic
+			return streams.Transform(s, func(_ streams.Task, emit func(textItem)) func(textItem) {
+				return func(i textItem) {
+					i.Key = "k"
+					emit(i)
+				}
+			})
+		}
+		twice := streams.FlatMapValues(other, func(v string, yield func(string)) {
+			yield(v + "1")
+			yield(v + "2")
+		})
+		return streams.JoinStreams(oneKey(in), oneKey(twice), "j", w, j)
+	}
+}
+
 // TestLargeStepsAreDivided compares each fan-out in pieces with the same fan-out in one step.
 func TestLargeStepsAreDivided(t *testing.T) {
 	const keys = 200
@@ -160,6 +189,9 @@ func TestLargeStepsAreDivided(t *testing.T) {
 	hopping := streams.Hopping(time.Minute, 20*time.Second)
 	sliced := windowsOf(hopping.Sliced())
 	sorted := func(in, _ textStream) textStream { return in.Sort("s", time.Minute) }
+	inner := streams.Inner(func(a, b string) string { return a + b })
+	outer := streams.Outer(func(a, b *string) string { return fmt.Sprint(a != nil, b != nil) })
+	hour := streams.Within(time.Hour)
 	for name, c := range map[string]struct {
 		configure func(*streams.Builder)
 		define    func(in, other textStream) textStream
@@ -176,7 +208,14 @@ func TestLargeStepsAreDivided(t *testing.T) {
 		"prompt left join":          {like, leftJoin},
 		"lookup":                    {plain, lookUp},
 		"segmented lookup":          {like, lookUp},
-		"foreign key":               {plain, referenced},
+		"lookups of one span": {like, func(in, other textStream) textStream {
+			large := streams.MapValues(atOnce(in), func(v string) string { return fmt.Sprintf("%500s", v) })
+			return lookUp(large, other)
+		}},
+		"partners":           {plain, manyPartners(hour, outer)},
+		"prompt partners":    {like, manyPartners(hour, outer)},
+		"segmented partners": {like, manyPartners(hour.Segmented(), inner)},
+		"foreign key":        {plain, referenced},
 		"two operators": {plain, func(in, other textStream) textStream {
 			return windowsOf(streams.Tumbling(time.Minute))(sorted(in, other), other)
 		}},

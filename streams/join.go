@@ -68,14 +68,14 @@ func JoinTable[K, L, R, O any](s Stream[K, L], name string, t Table[K, R], j Joi
 	}
 	s.b.copartition(n)
 	n.lookup, n.delayed = true, s.b.idleMs > 0 && s.b.holdsBack(s.p.n)
-	s.b.orderSides(n)
+	s.b.orderSides(n, t.writers)
 	if s.b.needsOrder(n) {
 		return joinInOrder(s, n, t, j)
 	}
 	for _, from := range sourcesOf(n) {
 		from.source.Joined = s.b.idleMs > 0 && !s.b.frozen // see siblings.go
 	}
-	if s.b.joinGraceMs > 0 && !s.b.frozen {
+	if s.b.graceMs(t.versioned) > 0 {
 		return joinInOrder(s, n, t, j)
 	}
 	return lookup(s, n, j, func(task *engine.Task) func(rec[K, L]) (R, bool) {

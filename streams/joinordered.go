@@ -2,7 +2,6 @@ package streams
 
 import (
 	"encoding/binary"
-	"fmt"
 	"slices"
 
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -16,7 +15,7 @@ import (
 // An upstream operator that holds back records, such as an outer join, releases them by the firm
 // watermark. The join then waits only for the table, and keeps the replaced rows until that watermark.
 //
-// With Watermarks.JoinGrace, the join keeps them for that much longer. A join whose sides are already in order then
+// The join keeps them for Watermarks.JoinGrace longer. A join whose sides are already in order
 // also keeps them, but holds back no records.
 
 // needsOrder reports whether a stream-table join must order its sides itself.
@@ -28,8 +27,8 @@ func (b *Builder) needsOrder(n *node) bool {
 }
 
 // orderSides makes a task process the table of a stream-table join before the stream, if their records have the
-// same time. It warns about a table that has no defined rows for an earlier time.
-func (b *Builder) orderSides(n *node) {
+// same time. It rejects a table that has no defined rows for an earlier time.
+func (b *Builder) orderSides(n *node, writers []*node) {
 	if b.idleMs == 0 || b.frozen || n.parents == nil {
 		return
 	}
@@ -39,10 +38,32 @@ func (b *Builder) orderSides(n *node) {
 			from.source.Precedence++
 		}
 	}
-	if cause := b.upstream(table, joinsByArrival, map[*node]bool{}); cause != nil && !b.inexactJoins {
-		b.warnings = append(b.warnings, fmt.Sprintf("%s: its table depends on %s, which combines its sides in their order of arrival, so the results can differ after a backlog: "+
-			"join the stream with each table in turn, or set Watermarks.InexactJoins", n, cause))
+	if b.inexactJoins {
+		return
 	}
+	const inexact = "its table depends on %s, which %s in their order of arrival, so the results could differ " +
+		"after a backlog: %s, or set Watermarks.InexactJoins"
+	join := b.upstream(table, joinsByArrival, map[*node]bool{})
+	aggregate := slices.IndexFunc(writers, writesByArrival)
+	switch {
+	case join != nil:
+		b.fail(n, inexact, join, "combines its sides", "join the stream with each table in turn")
+	case aggregate >= 0:
+		b.fail(n, inexact, writers[aggregate], "receives repartitioned records",
+			"call Grouped.InOrder before an aggregation, or Repartition and InOrder before ToTable")
+	}
+}
+
+// writesByArrival reports whether an operator writes a table from records that are not in timestamp order.
+func writesByArrival(n *node) bool {
+	from := orderedBy(n)
+	switch {
+	case !readsInternal(n), from != nil && from.ordered:
+		return false
+	case from != nil && from.keepsKeys: // each key keeps its order, and so each row its history
+		return n.op != "ToTable"
+	}
+	return true
 }
 
 // joinsByArrival reports whether an operator joins tables whose updates do not arrive in timestamp order.
@@ -104,13 +125,16 @@ const unread = latest
 func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joiner[L, R, O]) Stream[K, O] {
 	b, waiting, replaced := s.b, n.name+"-waiting", n.name+"-replaced"
 	b.checkFunc(n, !j.given)
+	graceMs := b.graceMs(t.versioned)
 	n.timed, n.ordered, n.stores = true, b.needsOrder(n), slices.Clone(n.stores)
 	if n.ordered {
 		b.store(n, waiting, engine.Window, 0)
 	}
 	b.store(n, replaced, engine.Window, 0)
-	key, left, right := requireCodec(b, n, "keys", s.key), requireCodec(b, n, "values", s.value), requireCodec(b, n, "table values", t.value)
+	key, right := requireCodec(b, n, "keys", s.key), requireCodec(b, n, "table values", t.value)
+	var left Codec[L]
 	if n.ordered {
+		left = requireCodec(b, n, "values", s.value)
 		b.addLayout(waiting, formats(key, left))
 	}
 	if n.ordered && b.segmented {
@@ -143,7 +167,7 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 					row, found = decode(task, right, detachRight(old.Value)), true
 				}
 				unchanged := (!changed || t.versioned) && found && version <= r.time
-				if b.joinGraceMs > 0 && r.time < *x.forgotten && !unchanged {
+				if graceMs > 0 && r.time < *x.forgotten && !unchanged {
 					task.Late()
 					found = false
 				}
@@ -164,7 +188,7 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 		}
 		x.forgetting = task.NewJob(n.id, replaced, x.deleteReplaced)
 		x.forgotten = task.Clock(replaced)
-		task.OnWatermark(n.id, n.keeps, func(now int64) { x.forget(now - b.joinGraceMs) })
+		task.OnWatermark(n.id, n.keeps, func(now int64) { x.forget(now - graceMs) })
 		task.Opened[n] = side{x, lookUp}
 		return side{x, lookUp}
 	}

@@ -1,10 +1,8 @@
 package streams
 
 import (
-	"encoding/binary"
+	"slices"
 	"time"
-
-	"github.com/moldau/moldau/streams/internal/engine"
 )
 
 // This file holds the stream-stream join of Builder.LikeKafkaStreams and JoinWindow.Eager. Each
@@ -21,41 +19,33 @@ func (w JoinWindow) Eager() JoinWindow { w.eager = true; return w }
 // causes a second result. Retention applies only with Builder.LikeKafkaStreams or Eager.
 func (w JoinWindow) Retention(d time.Duration) JoinWindow { w.retention = d.Milliseconds(); return w }
 
-// addPrompt stores a record and matches it with the records of the other side. It reports whether
-// the caller must emit the record as unmatched.
-func (x *joinState) addPrompt(i int, key []byte, at int64, value []byte, from, to int64, match matcher) (unmatched bool) {
-	own, other := &x.sides[i], &x.sides[1-i]
-	x.active()
-	if before := *x.clock; at > before && x.byRecords {
-		*x.clock = at
-		x.job.Complete(before, at) // its results precede those of the record
+// addPrompt is add for such a join.
+func (x *joinState) addPrompt(s *search, match matcher) {
+	own, other := &x.sides[s.side], &x.sides[1-s.side]
+	if before := *x.clock; s.at > before && x.byRecords {
+		*x.clock = s.at
+		x.job.Complete(before, s.at) // its results precede those of the record
 	}
-	kept, oldest := at >= *own.clock-x.retention, max(from, *other.clock-x.retention)
-	if own.segments != nil {
+	kept := s.at >= *own.clock-x.retention
+	switch {
+	case own.segments == nil:
+		s.entry = x.entryOf(s)
 		if kept {
-			own.segments.add(key, at, value)
+			own.store.Insert(s.entry, stamped(s.at, s.value))
 		}
-		other.segments.probe(key, oldest, to, match)
-	} else {
-		*x.sequence++
-		full := binary.BigEndian.AppendUint64(append(make([]byte, 0, len(key)+12), key...), uint64(at))
-		full = binary.BigEndian.AppendUint32(full, uint32(*x.sequence))
-		unmatched = x.probe(other, key, oldest, to, match)
-		if unmatched && own.unmatched != nil && to+x.grace >= *x.clock {
-			own.unmatched.Insert(full, pack(engine.Message{Time: at, Value: value, Headers: x.b.heldHeaders(x.task)}))
-			unmatched = false
-		}
-		if kept {
-			own.store.Insert(full, stamped(at, value))
-		}
+	case kept:
+		s.value = own.segments.add(s.key, s.at, s.value)
+	default:
+		s.value = slices.Clone(s.value) // see encodeBriefly
 	}
-	if !kept || !x.byRecords && max(0, from) < *other.clock-x.retention { // partners may have expired
+	x.find(s, match)
+	missesPartners := !x.byRecords && max(0, s.at-other.reach) < *other.clock-x.retention // they may have expired
+	if !kept || missesPartners {
 		x.task.Late()
 	}
 	if x.byRecords {
-		x.expire(i, at)
+		x.expire(s.side, s.at)
 	}
-	return unmatched
 }
 
 // expire advances the clock of a side, and deletes the records whose retention has ended.

@@ -81,7 +81,8 @@ func (s *segments) follow() {
 	}
 }
 
-func (s *segments) add(key []byte, at int64, value []byte) {
+// add appends a record to a segment, and returns its copy of the value.
+func (s *segments) add(key []byte, at int64, value []byte) []byte {
 	s.follow()
 	start, size := floor(at, s.spanMs), 8+2*binary.MaxVarintLen64+len(value)
 	var segment []byte
@@ -104,34 +105,58 @@ func (s *segments) add(key []byte, at int64, value []byte) {
 		segment = binary.BigEndian.AppendUint64(segment, uint64(at))
 	}
 	segment = binary.AppendUvarint(binary.AppendUvarint(segment, uint64(at-start)), uint64(len(value)))
-	s.store.Put(s.key, append(segment, value...)) // a rollback restores the shorter slice
+	segment = append(segment, value...)
+	s.store.Put(s.key, segment) // a rollback restores the shorter slice
+	return slices.Clip(segment[len(segment)-len(value):])
 }
 
-// probe calls match for the records with a key and with from <= time <= to.
-func (s *segments) probe(key []byte, from, to int64, match matcher) {
+// probe calls match for the records with a key and with from <= time <= to. It skips the segments before next. It
+// returns if stops reports true for a segment and the number of records before it.
+func (s *segments) probe(key, next []byte, from, to int64, match matcher, stops func([]byte, int) bool) {
 	if to < max(0, from) {
 		return
 	}
 	s.follow()
+	visited := 0
+	visit := func(e engine.Entry) bool {
+		if stops(e.Key, visited) {
+			return false
+		}
+		visited += matchSegment(e, from, to, match)
+		return true
+	}
 	first, last := floor(max(0, from), s.spanMs), floor(to, s.spanMs)
-	if found, ok := s.found[string(key)]; ok && found.first <= first && last <= found.last {
+	found, ok := s.found[string(key)]
+	switch {
+	case len(next) > 0:
+		for full, segment := range s.store.Range(next, versionKey(key, last+1)) {
+			if len(full) == len(next) && !visit(engine.Entry{Key: full, Value: segment}) {
+				return
+			}
+		}
+	case ok && found.first <= first && last <= found.last:
 		for _, e := range found.entries {
 			if e.Value == nil {
 				e.Value = s.store.Get(e.Key)
 			}
-			matchSegment(e, from, to, match)
+			if !visit(e) {
+				return
+			}
 		}
-		return
+	default:
+		s.read(key, first, last, visit)
 	}
-	s.read(key, first, last, func(e engine.Entry) { matchSegment(e, from, to, match) })
 }
 
-// read calls f for the segments of a key whose spans start from first to last, and remembers them if they fit.
-func (s *segments) read(key []byte, first, last int64, f func(engine.Entry)) {
+// read calls f for the segments of a key whose spans start from first to last, until it returns false. It remembers
+// the segments if they fit.
+func (s *segments) read(key []byte, first, last int64, f func(engine.Entry) bool) {
 	found, bytes := foundSegments{first: first, last: last}, foundOverheadBytes+len(key)
 	for full, segment := range windowsOf(s.store, key, first, last) {
 		e := engine.Entry{Key: full, Value: segment}
-		f(e)
+		if !f(e) {
+			return
+		}
 		if s.store.Changed(full) {
 			e.Value = nil
 		}
@@ -150,9 +175,10 @@ func (s *segments) read(key []byte, first, last int64, f func(engine.Entry)) {
 	s.foundBytes += bytes
 }
 
-func matchSegment(e engine.Entry, from, to int64, match matcher) {
+// matchSegment calls match for the records of a segment with from <= time <= to, and returns their number.
+func matchSegment(e engine.Entry, from, to int64, match matcher) (visited int) {
 	if e.Value == nil {
-		return
+		return 0
 	}
 	start := timeAt(e.Key[len(e.Key)-12:])
 	for rest := e.Value[8:]; len(rest) > 0; {
@@ -165,6 +191,8 @@ func matchSegment(e engine.Entry, from, to int64, match matcher) {
 		rest = rest[n+m+len(value):]
 		if at := start + int64(offset); from <= at && at <= to {
 			match(at, value)
+			visited++
 		}
 	}
+	return visited
 }

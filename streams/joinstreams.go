@@ -45,13 +45,31 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 	p := &port[K, O]{n: n}
 	null, detachLeft, detachRight := nullable[O](), detach(left), detach(right)
 	encodeLeft, encodeRight := encode[L], encode[R]
-	if w.segmented { // a segment copies a record before the join probes
+	if w.segmented { // a segment copies a record before the join probes, and the search then uses that copy
 		encodeLeft, encodeRight = encodeBriefly[L], encodeBriefly[R]
 	}
 	emit := func(out func(rec[K, O]), k K, at int64, o O, ok bool) {
 		if ok {
 			out(rec[K, O]{key: k, value: o, time: at, null: null(o)})
 		}
+	}
+	matchLeft := func(task *engine.Task, out func(rec[K, O]), r rec[K, L], at int64, v []byte) bool {
+		partner := decode(task, right, detachRight(v))
+		if !matches(r.value, partner) {
+			return false
+		}
+		o, ok := j.of(r.value, true, partner, true)
+		emit(out, r.key, max(at, r.time), o, ok)
+		return true
+	}
+	matchRight := func(task *engine.Task, out func(rec[K, O]), r rec[K, R], at int64, v []byte) bool {
+		partner := decode(task, left, detachLeft(v))
+		if !matches(partner, r.value) {
+			return false
+		}
+		o, ok := j.of(partner, true, r.value, true)
+		emit(out, r.key, max(at, r.time), o, ok)
+		return true
 	}
 	// Both sides share one clock, so their windows close together.
 	open := func(task *engine.Task, out func(rec[K, O])) *joinState {
@@ -61,6 +79,15 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 		x := &joinState{b: b, task: task, clock: task.Clock(name), closed: task.Clock(name + "/closed"), sequence: task.Clock(name + "-sequence"), wait: max(w.before, w.after) + w.grace}
 		task.Opened[n] = x
 		x.init(n, sides, w)
+		x.sides[0].outer, x.sides[1].outer = j.left, j.right
+		x.sides[0].matcher = func(k []byte, at int64, v []byte) matcher {
+			r := rec[K, L]{key: decode(task, key, k), value: decode(task, left, detachLeft(v)), time: at}
+			return func(at int64, v []byte) bool { return matchLeft(task, out, r, at, v) }
+		}
+		x.sides[1].matcher = func(k []byte, at int64, v []byte) matcher {
+			r := rec[K, R]{key: decode(task, key, k), value: decode(task, right, detachRight(v)), time: at}
+			return func(at int64, v []byte) bool { return matchRight(task, out, r, at, v) }
+		}
 		x.sides[0].end = func(k []byte, at int64, v []byte) {
 			var none R
 			o, ok := j.of(decode(task, left, detachLeft(v)), true, none, false)
@@ -82,18 +109,8 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 				x.keyless(ok, func() { out(rec[K, O]{value: o, time: r.time, nokey: true, null: null(o)}) })
 				return
 			}
-			k, value := encode(task, key, r.key), encodeLeft(task, left, r.value)
-			if x.add(0, k, r.time, value, r.time-w.before, r.time+w.after, func(at int64, v []byte) bool {
-				partner := decode(task, right, detachRight(v))
-				if !matches(r.value, partner) {
-					return false
-				}
-				o, ok := j.of(r.value, true, partner, true)
-				emit(out, r.key, max(at, r.time), o, ok)
-				return true
-			}) && j.left {
-				x.sides[0].end(k, r.time, value)
-			}
+			s := search{side: 0, key: encode(task, key, r.key), value: encodeLeft(task, left, r.value), at: r.time}
+			x.add(&s, func(at int64, v []byte) bool { return matchLeft(task, out, r, at, v) })
 		}
 	})
 	then(r.p, p, func(task *engine.Task, out func(rec[K, O])) func(rec[K, R]) {
@@ -105,18 +122,8 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 				x.keyless(ok, func() { out(rec[K, O]{value: o, time: r.time, nokey: true, null: null(o)}) })
 				return
 			}
-			k, value := encode(task, key, r.key), encodeRight(task, right, r.value)
-			if x.add(1, k, r.time, value, r.time-w.after, r.time+w.before, func(at int64, v []byte) bool {
-				partner := decode(task, left, detachLeft(v))
-				if !matches(partner, r.value) {
-					return false
-				}
-				o, ok := j.of(partner, true, r.value, true)
-				emit(out, r.key, max(at, r.time), o, ok)
-				return true
-			}) && j.right {
-				x.sides[1].end(k, r.time, value)
-			}
+			s := search{side: 1, key: encode(task, key, r.key), value: encodeRight(task, right, r.value), at: r.time}
+			x.add(&s, func(at int64, v []byte) bool { return matchRight(task, out, r, at, v) })
 		}
 	})
 	return Stream[K, O]{b: b, p: p, key: l.key}
@@ -132,6 +139,7 @@ type joinState struct {
 	sides            [2]side
 	sweep            sweep
 	job              *engine.Job // runs close or release
+	searching        *engine.Job // runs resume
 	byRecords        bool        // see eventClock
 	newest           int64       // the latest timestamp since the task was opened
 	active           func()      // see engine.Task.WhenIdle
@@ -159,6 +167,7 @@ func (x *joinState) init(n *node, stores [2]string, w JoinWindow) {
 		x.prompt, x.grace, x.retention, run = true, w.grace, w.before+w.after+max(w.grace, w.retention), x.release
 	}
 	x.job = x.task.NewJob(n.id, n.name, run)
+	x.searching = x.task.NewJob(n.id, n.name+"/partners", x.resume)
 	advanced := func(before int64) { x.job.Start(before, *x.clock) }
 	x.active = x.task.WhenIdle(n.name, w.idle, advanced)
 	x.byRecords = x.b.clock(x.task, n, n.name, func(before int64) {
@@ -188,7 +197,9 @@ type side struct {
 	unmatched *engine.Store // keys and headers of unmatched records; nil if the join type does not need them
 	reach     int64         // how much later the timestamp of a match may be
 	end       func(key []byte, at int64, value []byte)
-	clock     *int64 // the latest timestamp of this side; only for a prompt join
+	matcher   func(key []byte, at int64, value []byte) matcher // for a record in a bookmark
+	outer     bool                                             // an unmatched record has a result
+	clock     *int64                                           // the latest timestamp of this side; only for a prompt join
 	sweep     sweep
 	segments  *segments // nil unless the store has that format
 	spanMs    int64     // the times in the keys of the store are multiples of it
@@ -202,49 +213,37 @@ func (x *joinState) keyless(ok bool, emit func()) {
 	}
 }
 
-// add stores a record and matches it with the records of the other side. It reports whether the
-// caller must emit the record as unmatched.
-func (x *joinState) add(i int, key []byte, at int64, value []byte, from, to int64, match matcher) (unmatched bool) {
-	x.newest = max(x.newest, at)
-	if x.prompt {
-		return x.addPrompt(i, key, at, value, from, to, match)
+// add stores a record and matches it with the records of the other side.
+func (x *joinState) add(s *search, match matcher) {
+	if x.searching.Pending() {
+		x.enqueue(s)
+		return
 	}
-	own, other := &x.sides[i], &x.sides[1-i]
+	x.newest = max(x.newest, s.at)
 	x.active()
-	before := eventClock{x.clock, x.byRecords}.see(at)
-	if *x.closed = max(*x.closed, *x.clock-x.wait); at < *x.closed {
+	if x.prompt {
+		x.addPrompt(s, match)
+		return
+	}
+	before := eventClock{x.clock, x.byRecords}.see(s.at)
+	*x.closed = max(*x.closed, *x.clock-x.wait)
+	if s.at < *x.closed {
 		x.task.Late()
-		return false
+		return
 	}
-	*x.sequence++
-	full := binary.BigEndian.AppendUint64(append([]byte(nil), key...), uint64(at))
-	full = binary.BigEndian.AppendUint32(full, uint32(*x.sequence))
-	own.store.Insert(full, stamped(at, value))
-	if x.probe(other, key, from, to, match) && own.unmatched != nil {
-		own.unmatched.Insert(full, stamped(at, engine.EncodeHeaders(x.b.heldHeaders(x.task))))
-	}
+	s.entry = x.entryOf(s)
+	x.sides[s.side].store.Insert(s.entry, stamped(s.at, s.value))
+	x.find(s, match)
 	if *x.clock > before {
 		x.job.Start(before, *x.clock)
 	}
-	return false
 }
 
-// probe calls match for the records of a side that have the key and a timestamp between from and
-// to. It reports whether none of them matched.
-func (x *joinState) probe(other *side, key []byte, from, to int64, match matcher) (alone bool) {
-	alone = true
-	low := binary.BigEndian.AppendUint64(append(make([]byte, 0, len(key)+8), key...), uint64(max(0, from)))
-	high := binary.BigEndian.AppendUint64(append(make([]byte, 0, len(key)+8), key...), uint64(max(0, to+1)))
-	for partner, v := range other.store.Range(low, high) {
-		if len(partner) != len(key)+12 || !match(timeAt(v), v[8:]) {
-			continue
-		}
-		alone = false
-		if other.unmatched != nil && other.unmatched.Get(partner) != nil {
-			other.unmatched.Put(partner, nil)
-		}
-	}
-	return alone
+// entryOf returns a new key for a record in the store of its side.
+func (x *joinState) entryOf(s *search) []byte {
+	*x.sequence++
+	full := binary.BigEndian.AppendUint64(append(make([]byte, 0, len(s.key)+12), s.key...), uint64(s.at))
+	return binary.BigEndian.AppendUint32(full, uint32(*x.sequence))
 }
 
 // close removes the records that can no longer be matched.

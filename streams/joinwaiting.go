@@ -63,9 +63,14 @@ const waitingSpanMs = 100
 // reaches its end.
 //
 //	record: length of the key plus 1, or 0 for null | length of the headers | key | headers | value
+//
+// A span that is too large to sort in memory is split into one entry for each record, which the store sorts:
+//
+//	key: splitMark | withoutKey, or withKey and the key | time | sequence number
 type waitingSegments struct {
 	*segments
 	sweep  sweep
+	read   [][]byte // the keys of the segments that due is from
 	record []byte
 	due    []dueRecord
 }
@@ -92,28 +97,110 @@ func (w *waitingSegments) hold(m engine.Message) {
 	w.add(nil, m.Time, w.record)
 }
 
+// splitMark sorts the entries of a split span after its segments, whose keys start with a time.
+const splitMark = 0xff
+
+// The passes of a span are its start plus these numbers.
+const (
+	passSort = iota
+	passSplit
+	passEntries
+)
+
+const (
+	// sortShare is the part of engine.Limits.ScratchBytes that a span may have. Its results need memory too.
+	sortShare = 4
+	// sortBytesMin is what a span may always have, because it can be a single segment and its records.
+	sortBytesMin = 2 * segmentBytesMax
+)
+
 func (w *waitingSegments) release(job *engine.Job, before, now int64, join func(engine.Message)) {
 	first := floor(before+1, waitingSpanMs)
 	if w.sweep.first(before, now) { // a crash can leave segments that were released but not deleted
 		first = 0
 	}
-	w.due = w.due[:0]
-	span := int64(-1)
-	resumed, _ := job.Pass() // the pass of a span is its start
-	for full := range w.store.Until(max(first, resumed), now+1) {
-		if start := timeAt(full); start != span {
-			w.forward(join)
-			if job.StopBefore(start) {
-				return
-			}
-			span = start
+	resumed, _ := job.Pass()
+	span := max(first, floor(resumed, waitingSpanMs))
+	isLarge := resumed%waitingSpanMs != passSort
+	for {
+		if !isLarge {
+			span, isLarge = w.releaseSmall(job, span, before, now, join)
 		}
-		matchSegment(engine.Entry{Key: full, Value: w.store.Get(full)}, before+1, now, w.collect)
-		if now-span >= waitingSpanMs-1 {
-			w.store.Expire(full)
+		if !isLarge {
+			return
+		}
+		w.releaseLarge(job, span, before, now, join)
+		if job.Pending() {
+			return
+		}
+		span += waitingSpanMs
+		isLarge = false
+	}
+}
+
+// releaseSmall releases the spans from first on. It stops before a large span, and returns its start.
+func (w *waitingSegments) releaseSmall(
+	job *engine.Job, first, before, now int64, join func(engine.Message),
+) (span int64, isLarge bool) {
+	w.due, w.read = w.due[:0], w.read[:0]
+	span = -1
+	size := 0
+	for full := range w.store.Until(first, now+1) {
+		if start := floor(timeAt(full[len(full)-12:]), waitingSpanMs); start != span {
+			w.forward(now-span >= waitingSpanMs-1, join)
+			if job.StopBefore(start + passSort) {
+				return start, false
+			}
+			span, size = start, 0
+		}
+		if full[0] == splitMark {
+			return span, true
+		}
+		segment := engine.Entry{Key: full, Value: w.store.Get(full)}
+		if due := matchSegment(segment, before+1, now, w.collect); due > 0 {
+			size += len(segment.Value) + due*dueBytes
+		}
+		if w.task.Divisible && size > max(sortBytesMin, w.task.ScratchBytes/sortShare) {
+			return span, true
+		}
+		w.read = append(w.read, full)
+	}
+	w.forward(now-span >= waitingSpanMs-1, join)
+	return span, false
+}
+
+// releaseLarge splits the segments of a span, and releases the entries that are due.
+func (w *waitingSegments) releaseLarge(job *engine.Job, span, before, now int64, join func(engine.Message)) {
+	for full := range job.Consume(span+passSplit, w.store, span, span+1) {
+		if full[0] == splitMark {
+			break
+		}
+		clear(w.due)
+		w.due = w.due[:0]
+		matchSegment(engine.Entry{Key: full, Value: w.store.Get(full)}, before+1, latest, w.collect)
+		w.store.Expire(full)
+		for i := range w.due {
+			m := w.due[i].message()
+			*w.sequence++
+			key := versionKey(append([]byte{splitMark, kindOfKey(m.Key)}, m.Key...), m.Time)
+			w.store.Put(binary.BigEndian.AppendUint32(key, uint32(*w.sequence)), pack(m))
 		}
 	}
-	w.forward(join)
+	clear(w.due)
+	for full := range job.Consume(span+passEntries, w.store, span, min(span+waitingSpanMs, now+1)) {
+		if full[0] != splitMark { // a crash without transactions has left a segment that was split
+			w.store.Expire(full)
+			continue
+		}
+		held := unpack(w.store.Get(full))
+		if full[1] == withKey {
+			held.Key = full[2 : len(full)-12]
+		}
+		w.store.Expire(full)
+		if held.Time > before {
+			join(held)
+		}
+	}
 }
 
 // collect adds a record to those that are due.
@@ -134,8 +221,20 @@ func (w *waitingSegments) collect(at int64, record []byte) bool {
 	return true
 }
 
-// forward joins the records that are due.
-func (w *waitingSegments) forward(join func(engine.Message)) {
+func (r *dueRecord) message() engine.Message {
+	headers := engine.DecodeHeaders(r.rest[:r.headers])
+	return engine.Message{Key: r.key, Value: r.rest[r.headers:], Time: r.time, Headers: headers}
+}
+
+// forward joins the records that are due. It deletes their segments if the span is complete.
+func (w *waitingSegments) forward(complete bool, join func(engine.Message)) {
+	if complete {
+		for _, full := range w.read {
+			w.store.Expire(full)
+		}
+	}
+	clear(w.read)
+	w.read = w.read[:0]
 	slices.SortStableFunc(w.due, func(a, b dueRecord) int {
 		if a.time != b.time {
 			return cmp.Compare(a.time, b.time)
@@ -143,8 +242,7 @@ func (w *waitingSegments) forward(join func(engine.Message)) {
 		return cmp.Or(cmp.Compare(kindOfKey(a.key), kindOfKey(b.key)), bytes.Compare(a.key, b.key))
 	})
 	for i := range w.due {
-		r := &w.due[i]
-		join(engine.Message{Key: r.key, Value: r.rest[r.headers:], Time: r.time, Headers: engine.DecodeHeaders(r.rest[:r.headers])})
+		join(w.due[i].message())
 	}
 	clear(w.due)
 	w.due = w.due[:0]
@@ -157,4 +255,4 @@ const dueBytes = 64
 func (w *waitingSegments) Bytes() int { return cap(w.due) * dueBytes }
 
 // Drop implements engine.Cache.
-func (w *waitingSegments) Drop() { w.due = nil }
+func (w *waitingSegments) Drop() { w.due, w.read = nil, nil }

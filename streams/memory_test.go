@@ -78,7 +78,7 @@ func TestJoinWhoseQueuesExceedTheBudget(t *testing.T) {
 	}
 	var app *streams.App
 	var queued atomic.Int64
-	b := streams.New("app")
+	b := streams.New("app").KeepPartitions() // with routes, the records would wait in a store instead
 	stream, table := streams.From(b, "stream", text{}, text{}), streams.TableFrom(b, "table", text{}, text{})
 	joined := streams.JoinTable(stream, "join", table, streams.Inner(func(string, string) string {
 		queued.Store(max(queued.Load(), app.QueuedBytes()))

@@ -18,10 +18,10 @@ const (
 	oldInstancePause = 500 * time.Millisecond
 )
 
-// awaitOldInstances returns an error if the application cannot switch to watermarks. The group would reject the
-// instance too, but only after it has created its topics.
+// awaitOldInstances returns an error if the application cannot switch to the defaults of 0.6.0. The group would
+// reject the instance too, but only after it has created its topics.
 func (a *App) awaitOldInstances(ctx context.Context, adm *kadm.Client) error {
-	if !a.built.ImplicitWatermarks {
+	if !a.built.ChangedDefaults {
 		return nil
 	}
 	for began := time.Now(); ; {
@@ -30,8 +30,9 @@ func (a *App) awaitOldInstances(ctx context.Context, adm *kadm.Client) error {
 			return nil
 		}
 		if time.Since(began) > oldInstanceWait {
-			return fmt.Errorf("the application %q now uses watermarks, but an instance of an earlier version runs "+
-				"on %s: stop all such instances, and then start this one, which keeps their state", a.built.App, host)
+			return fmt.Errorf("the application %q now uses watermarks or a grace period for joins, but an instance of "+
+				"an earlier version runs on %s: stop all such instances, and then start this one, which keeps their "+
+				"state", a.built.App, host)
 		}
 		err := sleep.For(ctx, oldInstancePause)
 		if err != nil {

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -26,12 +27,25 @@ func typesOf[K, V any]() string {
 }
 
 func showSpec[T, K, V any](spec *engine.StoreSpec, typed Codec[T], key Codec[K], value Codec[V]) {
-	spec.Show = func(k, v []byte) (any, any, error) {
+	trim := func(k []byte) []byte {
 		switch spec.Kind {
 		case engine.Window:
-			k = k[:len(k)-4]
+			return k[:len(k)-4]
 		case engine.Versioned:
-			k = k[:len(k)-8]
+			return k[:len(k)-8]
+		}
+		return k
+	}
+	spec.Recode = func(stored []byte) (was, now []byte, err error) {
+		k, err := key.Decode(bytes.Clone(trim(stored)))
+		if err == nil {
+			now, err = key.Encode(k)
+		}
+		return trim(stored), now, err
+	}
+	spec.Show = func(k, v []byte) (any, any, error) {
+		k = trim(k)
+		if spec.Kind == engine.Versioned {
 			if v[0] == 0 {
 				shown, err := key.Decode(k)
 				return shown, nil, err

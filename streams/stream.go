@@ -383,7 +383,11 @@ func (s Stream[K, V]) repartition(op, name string, partitions int, nokeys bool) 
 	s.key, s.value = requireCodec(s.b, n, "keys", s.key), requireCodec(s.b, n, "values", s.value)
 	n.sink = topic
 	s.sink(n, func(K, V) string { return topic }, nokeys)
-	return source(s.b, s.b.node(op, name), &engine.Source{Topic: topic, Internal: true, Partitions: int32(partitions), Signed: s.signed, Packed: s.packed}, s.key, s.value)
+	reader := s.b.node(op, name)
+	reader.keepsKeys = !s.rekeyed
+	from := &engine.Source{Topic: topic, Internal: true, Partitions: int32(partitions)}
+	from.Signed, from.Packed = s.signed, s.packed
+	return source(s.b, reader, from, s.key, s.value)
 }
 
 // heldHeaders returns the headers to store with the current record, for engine.Task.Release.

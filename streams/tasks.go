@@ -242,7 +242,10 @@ func (s *session) admit(ctx context.Context) error {
 		select {
 		case r := <-s.ready:
 			if r.err == nil {
-				r.err = s.storeTopology(ctx)
+				r.err = s.a.checkKeys(r.t.replica)
+				if r.err == nil {
+					r.err = s.storeTopology(ctx)
+				}
 				if r.err != nil {
 					r.t.replica.mu.Unlock()
 				}

@@ -211,3 +211,27 @@ func TestRecordFromTheFutureAdvancesNoTime(t *testing.T) {
 		})
 	}
 }
+
+func keyedBy[K any](key func(string) K) *streams.Builder {
+	b := streams.New("app")
+	streams.Use(b, streams.JSON[K]{})
+	streams.GroupBy(streams.From(b, "in", text{}, text{}), func(k, _ string) K { return key(k) }).Count("n").To("out")
+	return b
+}
+
+func TestChangedKeyTypeIsRejected(t *testing.T) {
+	type first struct{ ID string }
+	type renamed struct {
+		Name string `json:"ID"`
+	}
+	type extended struct{ ID, Region string }
+	deploy(t, func(d *deployment) {
+		d.send("a", time.Now())
+		d.must(d.run(keyedBy(func(k string) first { return first{k} })))
+		d.must(d.run(keyedBy(func(k string) renamed { return renamed{k} })))
+		err := d.run(keyedBy(func(k string) extended { return extended{ID: k} }))
+		if !errors.Is(err, streams.ErrTopology) {
+			t.Errorf("a key with another field gives %v", err)
+		}
+	})
+}

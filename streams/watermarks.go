@@ -11,6 +11,9 @@ import (
 // defaultIdle is the default of Watermarks.Idle.
 const defaultIdle = 30 * time.Second
 
+// defaultJoinGrace is the default of Watermarks.JoinGrace.
+const defaultJoinGrace = time.Hour
+
 // Watermarks configures Builder.UseWatermarks.
 type Watermarks struct {
 	// Idle is how long a partition must stay silent, after it was processed to its end, before it
@@ -20,15 +23,16 @@ type Watermarks struct {
 	// Frozen keeps the watermarks from advancing, so no record is late and no state expires. It is for
 	// a run with Transient.ToEnd in which a Transform holds back records until the end.
 	Frozen bool
-	// InexactJoins turns off the warning that an application logs if a stream joins the result of JoinForeign,
-	// or of JoinTables behind a repartition topic. Such a stream can see other rows after a backlog.
+	// InexactJoins lets a stream join a table that has no defined rows for an earlier time, such as the result of
+	// JoinForeign. Such a stream can see other rows after a backlog, so Build otherwise rejects it.
 	InexactJoins bool
 	// Segmented makes a stream-table join store many of the records that wait for the watermark in one entry. The
 	// store then has another format, so an application cannot change the option while it has state.
 	Segmented bool
 	// JoinGrace is how far the stream of a stream-table join may be out of order. The join keeps the replaced rows
-	// of its table for that long, and counts an older record as late if it may miss its row. With 0, such a record
-	// can join a later row. Any other value adds a store, so an application cannot switch while it has state.
+	// of its table for that long, and counts an older record as late if it may miss its row. The default is one
+	// hour, or only the history of a versioned table. With a negative value, a record that is out of order can join a
+	// later row.
 	JoinGrace time.Duration
 }
 
@@ -44,7 +48,7 @@ func (b *Builder) UseWatermarks(w Watermarks) *Builder {
 	}
 	b.idleMs, b.frozen = cmp.Or(idleMs(w.Idle), defaultIdle.Milliseconds()), w.Frozen
 	b.inexactJoins, b.segmented = w.InexactJoins, w.Segmented
-	b.joinGraceMs = w.JoinGrace.Milliseconds()
+	b.joinGrace = w.JoinGrace
 	b.implicit = false
 	return b
 }
@@ -58,6 +62,17 @@ func (b *Builder) WithoutWatermarks() *Builder {
 	}
 	b.idleMs, b.implicit = 0, false
 	return b
+}
+
+// graceMs returns the grace period of a stream-table join, or 0.
+func (b *Builder) graceMs(versioned bool) int64 {
+	switch {
+	case b.idleMs == 0 || b.frozen:
+		return 0
+	case versioned:
+		return idleMs(b.joinGrace)
+	}
+	return idleMs(cmp.Or(b.joinGrace, defaultJoinGrace))
 }
 
 // omitUnusedWatermarks turns off the default watermarks if no operator depends on them. The instances are then

@@ -254,7 +254,7 @@ func TestJoinSeesUpdatesWithItsOwnTimestamp(t *testing.T) {
 	const keys, times = 8, 3
 	type stream = streams.Stream[string, string]
 	same := func(s stream) stream { return s }
-	moved := func(s stream) stream { return streams.SelectKey(s, func(k, _ string) string { return k }) }
+	moved := func(s stream) stream { return s.Repartition("moved", 0) }
 	for name, sides := range map[string][2]func(stream) stream{"in place": {same, same}, "stream repartitioned": {moved, same}, "table repartitioned": {same, moved}} {
 		for seed := range uint64(4) {
 			t.Run(fmt.Sprint(name, seed), func(t *testing.T) {
@@ -287,9 +287,10 @@ func TestJoinSeesUpdatesWithItsOwnTimestamp(t *testing.T) {
 	}
 }
 
-func TestJoinWithoutEarlierRowsWarns(t *testing.T) {
+func TestJoinWithoutEarlierRowsIsRejected(t *testing.T) {
 	type table = streams.Table[string, string]
 	concat := streams.Inner(func(l, r string) string { return l + r })
+	last := func(_, v string) string { return v }
 	moved := func(t table, name string) table { return byValue(t.ToStream()).ToTable(name) }
 	foreign := func(l, r table) table {
 		return streams.JoinForeign(l, r, "foreign", func(_, v string) (string, bool) { return v, true }, concat).With(text{}, text{})
@@ -298,24 +299,50 @@ func TestJoinWithoutEarlierRowsWarns(t *testing.T) {
 		derive func(l, r table) table
 		cause  string
 	}{
-		"foreign key":           {foreign, "JoinForeign"},
-		"behind a foreign key":  {func(l, r table) table { return moved(foreign(l, r), "moved") }, "JoinForeign"},
-		"repartitioned side":    {func(l, r table) table { return streams.JoinTables(moved(l, "moved"), r, concat) }, "JoinTables"},
-		"sides in place":        {func(l, r table) table { return streams.JoinTables(l, r, concat) }, ""},
-		"sides from one source": {func(l, _ table) table { l = moved(l, "moved"); return streams.JoinTables(l, l, concat) }, ""},
+		"foreign key":          {foreign, "JoinForeign"},
+		"behind a foreign key": {func(l, r table) table { return moved(foreign(l, r), "moved") }, "JoinForeign"},
+		"repartitioned side":   {func(l, r table) table { return streams.JoinTables(moved(l, "moved"), r, concat) }, "JoinTables"},
+		"sides in place":       {func(l, r table) table { return streams.JoinTables(l, r, concat) }, ""},
+		"moved table":          {func(l, _ table) table { return moved(l, "moved") }, "ToTable"},
+
+		"aggregate": {func(l, _ table) table { return byValue(l.ToStream()).Group().Reduce("last", last) }, "Reduce"},
+		"ordered aggregate": {func(l, _ table) table {
+			return byValue(l.ToStream()).Group().InOrder("order").Reduce("last", last)
+		}, ""},
+		"ordered sides from one source": {func(l, _ table) table {
+			l = byValue(l.ToStream()).Repartition("again", 0).InOrder("order").ToTable("moved")
+			return streams.JoinTables(l, l, concat)
+		}, ""},
 	} {
 		for _, inexact := range []bool{false, true} {
 			b := streams.New("app").UseWatermarks(streams.Watermarks{InexactJoins: inexact})
 			derived := c.derive(streams.TableFrom(b, "l", text{}, text{}), streams.TableFrom(b, "r", text{}, text{}))
 			streams.JoinTable(streams.From(b, "in", text{}, text{}), "join", derived, concat).To("out")
-			topology, err := b.Build()
-			if err != nil {
-				t.Fatalf("%s: version 0.4.0 accepted the topology: %v", name, err)
-			}
-			warning, warns := strings.Join(topology.Plan().Warnings, "\n"), c.cause != "" && !inexact
-			if warns != (warning != "") || warns && !strings.Contains(warning, "depends on "+c.cause) {
-				t.Errorf("%s, with InexactJoins %t: got %q", name, inexact, warning)
+			_, err := b.Build()
+			rejected := c.cause != "" && !inexact
+			if rejected != (err != nil) || (rejected && !strings.Contains(err.Error(), "depends on "+c.cause)) {
+				t.Errorf("%s, with InexactJoins %t: got %v", name, inexact, err)
 			}
 		}
 	}
+}
+
+func TestRecordOutOfOrderJoinsItsRowByDefault(t *testing.T) {
+	b := streams.New("app")
+	orders, prices := streams.From(b, "orders", text{}, text{}), streams.TableFrom(b, "prices", text{}, text{})
+	streams.JoinTable(orders, "price", prices, streams.Inner(func(_, p string) string { return p })).To("out")
+	d := streamstest.New(t, build(t, b))
+	order, price := streamstest.Input(d, "orders", text{}, text{}), streamstest.Input(d, "prices", text{}, text{})
+	price.Send("k", "old", at(0))
+	price.Send("k", "new", at(10))
+	order.Send("k", "", at(20))
+	order.Send("k", "", at(5))
+	price.Send("k", "newest", at(7200))
+	order.Send("k", "", at(7200))
+	order.Send("k", "", at(6)) // its row is forgotten
+	var got []string
+	for _, r := range streamstest.Output(d, "out", text{}, text{}).Read() {
+		got = append(got, r.Value)
+	}
+	expect(t, fmt.Sprint(got, d.Stats().Late), "[new old newest] 1")
 }

@@ -36,9 +36,8 @@ func Value[T any](r *serde.Registry, topic string) streams.Codec[T] {
 	return Subject[T](r, topic+"-value")
 }
 
-// Key returns the codec for the keys of a topic. The schema id is part of the encoded key. After a
-// new version is registered and the application restarts, keys therefore no longer find their
-// state.
+// Key returns the codec for the keys of a topic. The schema id is part of the encoded key. If a new version
+// fits the type, stored keys would therefore no longer find their state, and the next Run returns streams.ErrTopology.
 func Key[T any](r *serde.Registry, topic string) streams.Codec[T] {
 	return Subject[T](r, topic+"-key")
 }

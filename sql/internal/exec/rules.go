@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"cmp"
+
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/streams"
 )
@@ -44,7 +46,7 @@ func (b *builder) applyRules() {
 			Idle: millis(b.env.Rules.IdleMs), Frozen: b.q.Mode == plan.PullStream && mayWithhold(b.q.Root),
 			InexactJoins: true, // WithoutHistory checks new queries, and the stored ones must keep running
 			Segmented:    b.env.Rules.Batches,
-			JoinGrace:    millis(b.joinGraceMs()),
+			JoinGrace:    cmp.Or(millis(b.joinGraceMs()), -1), // 0 would select the default of Streams
 		})
 	}
 }

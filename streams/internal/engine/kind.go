@@ -38,6 +38,8 @@ type StoreSpec struct {
 	// query.
 	Show  func(key, value []byte) (k, v any, err error)
 	Parse func(text string) ([]byte, error)
+	// Recode returns the part of a stored key that its codec has written, and how the codec encodes that key now.
+	Recode func(key []byte) (was, now []byte, err error)
 }
 
 // Reads reports whether the records of an external topic reach the store.

@@ -35,16 +35,15 @@ type Plan struct {
 	Together []Together
 	// Router is nil once the plan has its routes.
 	Router Router
-	// Warnings describes the operators whose results can be wrong. Earlier releases accepted them.
-	Warnings []string
 	// OnFailure decides how to handle a failed record. If it is nil, a failure stops the task.
 	OnFailure func(Failure) Decision
 	// OnLate decides how to handle a late record. If it is nil, the record is only counted.
 	OnLate func(Failure) Decision
 	// IdleMs is the silence after which a partition is idle. It is 0 without watermarks.
 	IdleMs int64
-	// ImplicitWatermarks reports that the application has watermarks by default, and had none in version 0.5.0.
-	ImplicitWatermarks bool
+	// ChangedDefaults reports that the program had another topology in version 0.5.0: it now has watermarks, or a
+	// store for the grace period of a join.
+	ChangedDefaults bool
 	// FutureMs is how far an event time may be after the wall clock, or 0 for no limit. See future.go.
 	FutureMs int64
 	// Counts holds the partition count of each topic. The caller sets it before it opens a task.
