@@ -132,7 +132,7 @@ func TestCorrectedQueryLosesNothing(t *testing.T) {
 	for _, n := range []int{1, 0, 2} {
 		c.write("clicks", "a", fmt.Sprintf(`{"n":%d}`, n))
 	}
-	s.awaitResponse("EXPLAIN CTAS_RATIOS_1;", "Correct the query with CREATE OR REPLACE")
+	s.awaitResponse("EXPLAIN CTAS_RATIOS_1;", "exclude them in WHERE with CREATE OR REPLACE")
 	s.run("CREATE OR REPLACE TABLE ratios AS SELECT page, SUM(6 / n) AS total FROM clicks WHERE n <> 0 GROUP BY page;")
 	s.awaitRows("SELECT total FROM ratios;", "[9]")
 }

@@ -14,7 +14,18 @@ func TestFilterOnTheClock(t *testing.T) {
 	c := newCluster(t)
 	s := c.start()
 	s.run(oneWay + pages)
+	s.run(`CREATE TABLE states AS SELECT page, MAX(ROWTIME) < UNIX_TIMESTAMP() - 15000 AS quiet
+			FROM clicks GROUP BY page;
+		CREATE STREAM aged AS SELECT page, UNIX_TIMESTAMP() - ROWTIME AS age, UNIX_TIMESTAMP() AS seen FROM clicks;
+		CREATE STREAM copied AS SELECT * FROM aged WHERE age < 15000 AND seen IS NOT NULL;
+		CREATE STREAM recent AS SELECT * FROM (SELECT page, ROWTIME > UNIX_TIMESTAMP() - 15000 AS fresh FROM clicks)
+			WHERE fresh;`)
 	for _, query := range []string{
+		"STREAM x AS SELECT * FROM (SELECT page, UNIX_TIMESTAMP() - ROWTIME AS age FROM clicks) WHERE age > 15000",
+		"STREAM x AS SELECT * FROM (SELECT page, n, UNIX_TIMESTAMP() AS t FROM clicks) WHERE t - n > 15000",
+		"TABLE x AS SELECT * FROM states WHERE quiet",
+		"STREAM x AS SELECT * FROM aged WHERE age > 15000",
+		"STREAM x AS SELECT * FROM copied WHERE age > 15000",
 		"TABLE x AS SELECT * FROM pages WHERE ROWTIME < UNIX_TIMESTAMP() - 15000",
 		"TABLE x AS SELECT * FROM pages WHERE ROWTIME > UNIX_TIMESTAMP() - 15000",
 		"TABLE x AS SELECT page, COUNT(*) FROM clicks GROUP BY page HAVING MAX(ROWTIME) < UNIX_TIMESTAMP()",

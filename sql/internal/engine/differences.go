@@ -52,9 +52,17 @@ func (e *Engine) replacement(ctx context.Context, st *state, q *catalog.Query) s
 		return "To continue with the standard rules at the next record, pause the query with PAUSE " + id + ". " +
 			"When the offsets of its group no longer change, run: " + script(terminated(insert), "TERMINATE "+id+";")
 	}
-	standard[setting.StreamStart] = "earliest"
+	return recomputation(st, q, standard, "To compute the results with the standard rules")
+}
+
+// recomputation returns how to replace a query by one with other settings that writes all results to a new topic.
+// purpose starts the sentence with the statements.
+func recomputation(st *state, q *catalog.Query, changes setting.Values, purpose string) string {
+	d := st.queries[q.ID]
+	stmt, _ := parser.Parse(q.Statement, parser.Options{}) // the server has applied it
+	script := d.setStatements(changes.With(setting.Values{setting.StreamStart: "earliest"}))
 	return "When a new query has caught up, move the consumers to the end of its topic, and terminate this query. " +
-		"To compute the results with the standard rules in a new topic, run: " + script(copyOf(st, stmt, d.plan.Sink))
+		purpose + " in a new topic, run: " + strings.Join(append(script, copyOf(st, stmt, d.plan.Sink)), " ")
 }
 
 // replacesInPlace reports whether CREATE OR REPLACE would give a query the results of the standard rules.

@@ -269,7 +269,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return sqlerr.New(sqlerr.Topic, nil, "one of the topics %q does not exist", q.topics())
 	}
-	return t.Explain(err)
+	return t.Explain(err, exec.Remedies{})
 }
 
 // transient is a running query or PRINT statement that belongs to one request.

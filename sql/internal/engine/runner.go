@@ -223,7 +223,8 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 		app.Pause()
 	}
 	r.mu.Unlock()
-	return r.withRepair(topology.Explain(app.Run(ctx)))
+	err = app.Run(ctx)
+	return r.withRepair(topology.Explain(err, r.remedies(level.Allows(clusterlevel.Version06))))
 }
 
 func (r *runner) build(ctx context.Context) (*exec.Topology, error) {

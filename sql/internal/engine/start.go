@@ -36,7 +36,8 @@ func startsLatest(settings setting.Values, t *exec.Topology, skipsStreams bool) 
 }
 
 // checkStart rejects a new query that could repeat the records in its topic, unless the settings state its start.
-// Consumers would act on each record of a stream again. Records that retention has deleted count too.
+// Consumers would act on each record of a stream again, and a table would keep the rows of an earlier query.
+// Records that retention has deleted count too.
 func (e *Engine) checkStart(ctx context.Context, c change, settings setting.Values) error {
 	q := c.Query
 	if q.Strict || streamStart(settings) != "" || settings[setting.StartGroup] != "" {
@@ -46,12 +47,20 @@ func (e *Engine) checkStart(ctx context.Context, c change, settings setting.Valu
 	if err != nil {
 		return err
 	}
-	if q.Sink == nil || q.Sink.Kind != catalog.Stream || c.CreateTopic != nil {
+	if q.Sink == nil || c.CreateTopic != nil {
 		return nil
 	}
 	ends, err := e.endOffsets(ctx, []string{q.Sink.Topic})
 	if err != nil || slices.Max(ends[q.Sink.Topic]) == 0 {
 		return err
+	}
+	if q.Sink.Kind == catalog.Table {
+		const (
+			problem = "the topic %s already has records, which would remain as rows of the table"
+			remedy  = "delete the topic, as DROP TABLE … DELETE TOPIC does, or choose another KAFKA_TOPIC; " +
+				"to keep those rows, SET '%s'='earliest'"
+		)
+		return sqlerr.New(sqlerr.Property, nil, problem, q.Sink.Topic).Suggest(remedy, setting.StreamStart)
 	}
 	const (
 		problem = "the topic %s already has records, which a query that starts at the first record could repeat"

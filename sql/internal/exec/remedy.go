@@ -36,8 +36,18 @@ func (s Stopped) Error() string {
 
 func (s Stopped) Unwrap() error { return s.Cause }
 
-// Explain returns a Stopped if a record caused the error of a run, and otherwise that error.
-func (t *Topology) Explain(err error) error {
+// Remedies holds the ways to continue a persistent query that depend on the catalog and on the cluster level.
+type Remedies struct {
+	Correction plan.Correction
+	// DeadLetters returns how to give the query a dead-letter topic, to follow "To keep such records …, ".
+	DeadLetters func(topic string) string
+	// Repartitioned returns how to replace the query by one that repartitions its sources.
+	Repartitioned func() string
+}
+
+// Explain returns a Stopped if a record caused the error of a run, and otherwise that error. Only a persistent query
+// needs remedies.
+func (t *Topology) Explain(err error, remedies Remedies) error {
 	d, deleted := errors.AsType[streams.Deleted](err)
 	if deleted {
 		return fmt.Errorf("the query stopped because %w. %s", d, t.deletedRemedy())
@@ -46,7 +56,7 @@ func (t *Topology) Explain(err error) error {
 	if !failed {
 		return err
 	}
-	s := Stopped{Record: "a buffered row", Cause: f.Err, Remedy: t.remedy(f)}
+	s := Stopped{Record: "a buffered row", Cause: f.Err, Remedy: t.remedy(f, remedies)}
 	if m := f.Message; m.Offset >= 0 {
 		s.Record = fmt.Sprintf("the record %s-%d at offset %d", m.Topic, m.Partition, m.Offset)
 	}
@@ -74,7 +84,7 @@ func (t *Topology) deletedRemedy() string {
 }
 
 // remedy returns how a query can continue after a failure, or "".
-func (t *Topology) remedy(f streams.Failure) string {
+func (t *Topology) remedy(f streams.Failure, r Remedies) string {
 	const corrected = "The query continues without a loss when the cause is corrected."
 	hard := errors.As(f.Err, new(stopError))
 	switch {
@@ -83,29 +93,42 @@ func (t *Topology) remedy(f streams.Failure) string {
 	case t.plan.Mode != plan.Persistent:
 		return "To skip such records, precede the query with: SET '" + setting.BadRecords + "'='skip';"
 	case errors.As(f.Err, new(misplacedError)):
-		return "Create the query again, after SET '" + setting.Repartition + "'='true'. " +
-			"If all joined topics have the same partitioner, run: " + t.resume("MISPLACED_KEYS", "ignore")
+		return r.Repartitioned() +
+			" If all joined topics have the same partitioner, run: " + t.resume("MISPLACED_KEYS", "ignore")
 	case errors.As(f.Err, new(expressionError)):
-		return "Correct the query with CREATE OR REPLACE, which continues at that record. " +
-			t.choices("continue without the value")
+		return describeCorrection(r.Correction) + t.choices(r, "continue without the value")
 	case hard || !t.maySkip(f) || !canSkip(f):
 		return corrected
 	case f.Stage == "decode":
-		return t.choices("skip them")
+		return t.choices(r, "skip them")
 	}
-	return corrected + " " + t.choices("skip them")
+	return corrected + " " + t.choices(r, "skip them")
+}
+
+func describeCorrection(c plan.Correction) string {
+	switch c {
+	case plan.ChangeExpression:
+		return "Correct the query with CREATE OR REPLACE, which continues at that record. "
+	case plan.AddFilter:
+		return "To omit such records, exclude them in WHERE with CREATE OR REPLACE, which continues at that record " +
+			"but cannot change keys or aggregates. "
+	}
+	return ""
 }
 
 // choices returns the statements by which a persistent query gets past its bad records.
-func (t *Topology) choices(skipping string) string {
+func (t *Topology) choices(r Remedies, skipping string) string {
 	topic := t.plan.Sources[0].Topic
 	if t.plan.Sink != nil {
 		topic = t.plan.Sink.Topic
 	}
-	return "To keep such records in a dead letter topic, run: " + t.resume("DEAD_LETTER_TOPIC", topic+"-dead-letters") +
+	return "To keep such records in a dead letter topic, " + r.DeadLetters(topic+"-dead-letters") +
 		" To " + skipping + ", run: " + t.resume("BAD_RECORDS", setting.Skip)
 }
 
-func (t *Topology) resume(property, value string) string {
-	return fmt.Sprintf("RESUME %s WITH (%s=%s);", ast.QuoteName(t.query), property, ast.QuoteString(value))
+func (t *Topology) resume(property, value string) string { return Resume(t.query, property, value) }
+
+// Resume returns the statement that resumes a query with a property.
+func Resume(id, property, value string) string {
+	return fmt.Sprintf("RESUME %s WITH (%s=%s);", ast.QuoteName(id), property, ast.QuoteString(value))
 }

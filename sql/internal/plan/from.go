@@ -85,7 +85,7 @@ func (p *planner) scan(at ast.Node, s *catalog.Source, alias string, joined bool
 	add := func(role fieldRole, list ...types.Column) {
 		for _, c := range list {
 			if role != pseudoField || n.Columns.Index(c.Name) < 0 { // PARTITION BY can make it the name of a key
-				r.fields = append(r.fields, field{alias, c.Name, len(n.Columns), role})
+				r.fields = append(r.fields, field{alias, c.Name, len(n.Columns), role, p.writtenClock(s, c.Name)})
 			}
 			n.Columns = append(n.Columns, types.Column{Name: c.Name, Type: c.Type})
 		}

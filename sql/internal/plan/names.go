@@ -16,6 +16,7 @@ type item struct {
 	expr    ast.Expr // qualified
 	text    string   // of expr
 	starred bool
+	clock   ast.Expr // see clockOutline
 }
 
 // generatedPrefix starts the name of a result column that has no alias.

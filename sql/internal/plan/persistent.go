@@ -164,6 +164,7 @@ func (p *planner) createAs(stmt *ast.CreateAs, text string) *Change {
 		sink.Timestamp, sink.TimestampFormat = res.positions[i], s.TimestampFormat
 	}
 	q := p.newQuery(nil, sink)
+	q.clocks = writtenClocks(res.items)
 	q.Sink, q.Columns, q.State = s, s.Schema, state
 	q.ID = p.queryID("C" + s.Kind.String()[:1] + "AS_" + s.Name)
 	entry := &catalog.Query{Kind: catalog.CreateAs, Statement: text, Sink: s.Name}
@@ -293,6 +294,7 @@ func (p *planner) insertInto(stmt *ast.InsertInto, text string) *Change {
 	sink := res.sink(s)
 	sink.Shared = true
 	q := p.newQuery(nil, sink)
+	q.clocks = writtenClocks(res.items)
 	q.Sink, q.Columns, q.ID = s, s.Schema, p.insertID(w)
 	c := p.change("stream", s.Name, "create")
 	c.Source = s

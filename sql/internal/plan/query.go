@@ -80,6 +80,7 @@ type Query struct {
 	// instead of its results, because ksqlDB's tests expect no tombstone after a replacement of the filter.
 	keepsView bool
 	topics    map[string]TopicInfo // as they were when the query was created
+	clocks    map[string]ast.Expr  // see writtenClocks
 }
 
 // FollowsDatabase reports whether all standard rules apply. A query from before Revision06 has only some of them.

@@ -33,6 +33,7 @@ type field struct {
 	source, name string // source is "" for the synthetic key of a join
 	index        int
 	role         fieldRole
+	clock        ast.Expr // see clockOutline
 }
 
 type fieldRole uint8

@@ -78,6 +78,9 @@ func (p *planner) block(b *block) *result {
 	where, partitionBy := p.qualify(r, q.Where), p.qualifyAll(r, q.PartitionBy)
 	groupBy, having := p.qualifyAll(r, p.groupedItems(r, q)), p.qualify(r, q.Having)
 	res := &result{relation: r, items: p.items(r, q, partitionBy), keyless: r.derived}
+	for i, it := range res.items {
+		res.items[i].clock = clockOutline(r.withClocks(it.expr))
+	}
 	if b.outer == nil && !b.branch {
 		p.addOrderItems(res, q)
 	}

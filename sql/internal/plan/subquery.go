@@ -44,12 +44,12 @@ func (p *planner) subquery(outer *block, q *ast.Query, ctes []*ast.CTE, alias st
 	}
 	n.KeyLen = len(n.Exprs)
 	for i, it := range res.items {
-		r.fields = append(r.fields, field{alias, it.name, len(n.Exprs), valueField})
+		r.fields = append(r.fields, field{alias, it.name, len(n.Exprs), valueField, it.clock})
 		n.Exprs = append(n.Exprs, column(res.node, res.at(i)))
 	}
 	n.Columns = schemaOf(n.Exprs)
 	if n.Timed = n.Timed && n.Columns.Index(RowTime) < 0; n.Timed {
-		r.fields = append(r.fields, field{alias, RowTime, len(n.Columns), pseudoField})
+		r.fields = append(r.fields, field{alias, RowTime, len(n.Columns), pseudoField, nil})
 		n.Columns = append(n.Columns, types.Column{Name: RowTime, Type: types.BigInt})
 	}
 	r.node = n
@@ -84,6 +84,11 @@ func (p *planner) union(b block) *result {
 	schema := commonColumns(branches)
 	for i, it := range branches[0].items {
 		out.items = append(out.items, item{name: it.name, expr: it.expr, text: strconv.Itoa(i), starred: it.starred})
+		for _, res := range branches {
+			if res.items[i].clock != nil {
+				out.items[i].clock = res.items[i].clock
+			}
+		}
 	}
 	keyItems := commonKey(branches)
 	for _, i := range keyItems {

@@ -55,7 +55,7 @@ func (p *planner) replace(at ast.Node, old *catalog.Source, q *Query, entry *cat
 	for i := range max(len(before), len(after)) {
 		if a, b := step(before, i), step(after, i); a != b {
 			reject(sqlerr.New(sqlerr.Upgrade, at, "OR REPLACE cannot change the inputs, keys or state of a query: the running query has %s, but the new query has %s", a, b).
-				Suggest("drop %s and create it again", old.Name))
+				Suggest("%s", recreation(old)))
 		}
 	}
 	q.ID, entry.Paused = writers[0].ID, writers[0].Paused
@@ -63,12 +63,18 @@ func (p *planner) replace(at ast.Node, old *catalog.Source, q *Query, entry *cat
 	p.succeed(at, Of(writers[0]), q)
 }
 
+// recreation returns the advice for a change that OR REPLACE cannot make. A table's topic would keep the earlier rows.
+func recreation(s *catalog.Source) string {
+	return "drop " + s.Name + when(s.Kind == catalog.Table, " with DELETE TOPIC,") + " and create it again"
+}
+
 // succeed compares the expressions that q would apply to the rows that the running query has processed.
 func (p *planner) succeed(at ast.Node, running, q *Query) {
 	added := func(e Expr) bool { return isNewColumn(e, running, q) } // it is NULL in the earlier rows
 	if !sameExprs(running.recomputed(), slices.DeleteFunc(q.recomputed(), added)) {
 		q.Hazard = sqlerr.New(sqlerr.Upgrade, at, "OR REPLACE changes a filter or an expression over a table, and the running query has not stored the earlier results: "+
-			"updates and deletions would remove other values than were added, and pull queries could differ from the topic").Suggest("drop %s and create it again", q.Sink.Name)
+			"updates and deletions would remove other values than were added, "+
+			"and pull queries could differ from the topic").Suggest("%s", recreation(q.Sink))
 	}
 	if !q.versioned() {
 		return
