@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -188,6 +189,25 @@ func TestShutdownSkipsASlowSuccessor(t *testing.T) {
 		}
 		p.finish()
 	}, manualElections)
+}
+
+// TestShutdownSkipsTheReplicaThatDelaysACommit uses acks=all, so the slow replica has all acknowledged records.
+func TestShutdownSkipsTheReplicaThatDelaysACommit(t *testing.T) {
+	withHalfBroken(t, func(c *halfBroken) {
+		c.create("t", []int32{c.a, c.b, c.active})
+		c.append("t", "committed")
+		defer c.hangDisk(c.b)()
+		cl := c.nodes[c.a].client()
+		defer cl.conn.Close()
+		var sending sync.WaitGroup
+		defer sending.Wait()
+		sending.Go(func() { cl.produce("t", 0, -1, records(c.t, batch.CodecNone, "waiting")) })
+		pass(100 * time.Millisecond)
+		c.stop(c.a)
+		if leader := c.state(c.active).Leader; leader != c.active {
+			c.t.Errorf("broker %d leads, want %d", leader, c.active)
+		}
+	}, manualElections, config.Property{Name: "moldau.disk.stall.ms", Value: "60000"})
 }
 
 // TestDeletedRecordsDoNotReturn elects a replica that was offline during a deletion.

@@ -66,10 +66,19 @@ func (r *Replica) Drained() bool {
 }
 
 // CompleteMembers returns the followers in the ISR that have all acknowledged records. During a shutdown, they
-// keep that property.
-func (r *Replica) CompleteMembers() (brokers []int32) {
+// keep that property. If some also have the batches that wait for a commit, the others are too slow to lead.
+func (r *Replica) CompleteMembers() []int32 {
+	caughtUp := r.membersAt(max(r.exposedEnd(), r.handOver.acknowledged))
+	if len(caughtUp) > 0 {
+		return caughtUp
+	}
+	return r.membersAt(r.handOver.acknowledged)
+}
+
+// membersAt returns the followers in the ISR whose D has reached end.
+func (r *Replica) membersAt(end int64) (brokers []int32) {
 	for i := range r.followers {
-		if f := &r.followers[i]; f.member && f.durable >= r.handOver.acknowledged {
+		if f := &r.followers[i]; f.member && f.durable >= end {
 			brokers = append(brokers, f.broker)
 		}
 	}
