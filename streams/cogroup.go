@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/streams/internal/engine"
+	"github.com/moldau/moldau/streams/internal/fields"
 )
 
 // Step is the update that one record of a co-group applies to the aggregate.
@@ -74,6 +75,8 @@ type partCodec struct {
 	encode func(any) ([]byte, error)
 	decode func([]byte) (any, error)
 	format string
+	// members returns the JSON members of the values.
+	members func() fields.Members
 }
 
 func partOf[K, V, S any](s Stream[K, V], n *node, step func(K, V) S) part[K, S] {
@@ -87,6 +90,8 @@ func partOf[K, V, S any](s Stream[K, V], n *node, step func(K, V) S) part[K, S] 
 			encode: func(value any) ([]byte, error) { return codec.Encode(typed(value)) },
 			decode: func(b []byte) (any, error) { return codec.Decode(b) },
 			format: format(codec),
+
+			members: func() fields.Members { return membersOf(codec) },
 		}
 	}
 	return part[K, S]{n: n, feed: feed, step: func(k K, value any) S { return step(k, typed(value)) }}

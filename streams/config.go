@@ -97,6 +97,9 @@ type Config struct {
 	// NewStores names the stores, or their operators, that may start empty although the application has already
 	// processed a part of their input.
 	NewStores []string
+	// DroppedFields names the fields of stored JSON values that this version discards on purpose. A name is the store
+	// or the repartition topic, followed by the path of the field, such as "totals.sum".
+	DroppedFields []string
 	// SkipTopologyCheck neither stores the topology nor compares it with the stored one. It is for a program that
 	// checks the changes of its topologies itself.
 	SkipTopologyCheck bool

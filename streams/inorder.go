@@ -22,7 +22,7 @@ func (s Stream[K, V]) InOrder(name string) Stream[K, V] {
 	n.timed, n.ordered = true, true
 	b.store(n, name, engine.Window, 0)
 	key, value := requireCodec(b, n, "keys", s.key), requireCodec(b, n, "values", s.value)
-	b.addLayout(name, formats(key, value))
+	addFormats(b, name, key, value)
 	detachKey, detachValue := detach(key), detach(value)
 	s.p = &port[K, V]{n: n}
 	then(from, s.p, func(task *engine.Task, out func(rec[K, V])) func(rec[K, V]) {

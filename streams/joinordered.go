@@ -135,12 +135,12 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 	var left Codec[L]
 	if n.ordered {
 		left = requireCodec(b, n, "values", s.value)
-		b.addLayout(waiting, formats(key, left))
+		addFormats(b, waiting, key, left)
 	}
 	if n.ordered && b.segmented {
 		b.addLayout(waiting, "segments")
 	}
-	b.addLayout(replaced, formats(key, right))
+	addFormats(b, replaced, key, right)
 	p, null, detachLeft, detachRight := &port[K, O]{n: n}, nullable[O](), detach(left), detach(right)
 	type side struct {
 		*orderedLookup

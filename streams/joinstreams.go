@@ -40,8 +40,8 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 		}
 	}
 	key, left, right := requireCodec(b, n, "keys", l.key), requireCodec(b, n, "left values", l.value), requireCodec(b, n, "right values", r.value)
-	b.addLayout(sides[0], formats(key, left))
-	b.addLayout(sides[1], formats(key, right))
+	addFormats(b, sides[0], key, left)
+	addFormats(b, sides[1], key, right)
 	p := &port[K, O]{n: n}
 	null, detachLeft, detachRight := nullable[O](), detach(left), detach(right)
 	encodeLeft, encodeRight := encode[L], encode[R]

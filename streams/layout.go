@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/streams/internal/engine"
+	"github.com/moldau/moldau/streams/internal/fields"
 )
 
 // A layout describes the meaning of the bytes in a store or a repartition topic. Instances compare
@@ -55,6 +56,14 @@ func opLayout(op string) string {
 func (b *Builder) addLayout(store, what string) {
 	if spec := b.stores[store]; spec != nil {
 		spec.Layout += ", " + what
+	}
+}
+
+// addFormats records the codecs of a store.
+func addFormats[K, V any](b *Builder, store string, key Codec[K], value Codec[V]) {
+	b.addLayout(store, formats(key, value))
+	if spec := b.stores[store]; spec != nil {
+		spec.Members = func() fields.Members { return membersOf(value) }
 	}
 }
 

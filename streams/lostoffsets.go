@@ -72,12 +72,7 @@ func anyCommitted(offsets []engine.Offset) bool {
 
 // changelogWithState returns a changelog that has a committed record, or "".
 func (a *App) changelogWithState(ctx context.Context, cl *kgo.Client) (string, error) {
-	var topics []string
-	for _, sub := range a.plan().Subs {
-		for _, spec := range sub.Stores {
-			topics = append(topics, spec.Topic)
-		}
-	}
+	topics := a.changelogTopics()
 	if len(topics) == 0 {
 		return "", nil
 	}

@@ -14,7 +14,7 @@ import (
 func makeQueryable[T, K, V any](b *Builder, name string, typed Codec[T], key Codec[K], value Codec[V]) {
 	spec := b.stores[name]
 	b.types[name] = typesOf[K, V]()
-	b.addLayout(name, formats(key, value))
+	addFormats(b, name, key, value)
 	if spec == nil || typed == nil || key == nil || value == nil {
 		return
 	}

@@ -28,7 +28,7 @@ func (s Stream[K, V]) Sequence(name string, position func(V) (ms int64, tie []by
 	}
 	b.store(n, name, engine.Window, 0)
 	key, value := requireCodec(b, n, "keys", s.key), requireCodec(b, n, "values", s.value)
-	b.addLayout(name, formats(key, value))
+	addFormats(b, name, key, value)
 	b.useTime(n, 0, 0)
 	n.sequences = true
 	detachKey, detachValue := detach(key), detach(value)

@@ -19,7 +19,7 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 	}
 	s.b.store(n, name, engine.Window, 0)
 	key, value := requireCodec(s.b, n, "keys", s.key), requireCodec(s.b, n, "values", s.value)
-	s.b.addLayout(name, formats(key, value))
+	addFormats(s.b, name, key, value)
 	s.b.useTime(n, grace.Milliseconds(), 0)
 	from := s.p
 	s.p = &port[K, V]{n: n}

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/streams/internal/fields"
 )
 
 // storedTopology describes what the internal topics of an application hold. It is the JSON value of the last record
@@ -26,6 +28,8 @@ type storedTopic struct {
 	ID     []byte `json:"id"`
 	Layout string `json:"layout"`
 	Store  string `json:"store,omitempty"` // empty for a repartition topic
+	// Members names the fields of JSON values.
+	Members fields.Members `json:"members,omitempty"`
 	// Waiting marks a store whose records wait for a watermark.
 	Waiting bool `json:"waiting,omitempty"`
 	// Abandoned marks a store that a version of the application has not kept up to date.
@@ -40,15 +44,22 @@ func (a *App) describeTopics() map[string]storedTopic {
 	topics := map[string]storedTopic{}
 	for _, sub := range a.built.Subs {
 		for _, s := range sub.Stores {
-			topics[s.Topic] = storedTopic{Layout: s.Layout, Store: s.Name, Waiting: s.Waiting}
+			topics[s.Topic] = storedTopic{Layout: s.Layout, Store: s.Name, Waiting: s.Waiting, Members: call(s.Members)}
 		}
 		for _, s := range sub.Sources {
 			if s.Internal {
-				topics[s.Topic] = storedTopic{Layout: s.Layout}
+				topics[s.Topic] = storedTopic{Layout: s.Layout, Members: call(s.Members)}
 			}
 		}
 	}
 	return topics
+}
+
+func call(members func() fields.Members) fields.Members {
+	if members == nil {
+		return nil
+	}
+	return members()
 }
 
 // readTopology returns the stored topology, which is empty before the first start and after a reset.

@@ -6,6 +6,7 @@ import (
 	"regexp"
 
 	"github.com/moldau/moldau/streams/internal/engine"
+	"github.com/moldau/moldau/streams/internal/fields"
 )
 
 // Stream is an unbounded sequence of records. It corresponds to KStream in Kafka Streams.
@@ -55,6 +56,7 @@ func source[K, V any](b *Builder, n *node, s *engine.Source, key Codec[K], value
 	p := &port[K, V]{n: n}
 	if s.Internal {
 		s.Layout = formats(key, value)
+		s.Members = func() fields.Members { return membersOf(value) }
 		if s.Packed {
 			s.Layout += ", packed"
 		}

@@ -23,9 +23,18 @@ var ErrTopology = errors.New("the state of the application does not fit its topo
 
 // checkTopology compares the topology with the stored one. It changes nothing in the cluster.
 func (a *App) checkTopology(ctx context.Context, cl *kgo.Client) error {
-	wanted := a.describeTopics()
-	if a.cfg.SkipTopologyCheck || len(wanted) == 0 {
+	if a.cfg.SkipTopologyCheck {
 		return nil
+	}
+	wanted := a.describeTopics()
+	if len(wanted) == 0 { // the application creates no topic, but an earlier version may have had stores
+		existing, err := existingTopics(ctx, cl, []string{topologyTopic(a.built.App)})
+		if err != nil {
+			return fmt.Errorf("cannot look for a stored topology: %w", err)
+		}
+		if len(existing) == 0 {
+			return nil
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -43,11 +52,12 @@ func (a *App) compareTopology(ctx context.Context, cl *kgo.Client, wanted map[st
 		return fmt.Errorf("cannot read the stored topology in %s: %w", topologyTopic(a.built.App), err)
 	}
 	a.previous = &stored
-	if len(stored.Topics) == 0 {
-		return nil
-	}
 	c := &comparison{a: a, cl: cl, stored: stored.Topics, wanted: wanted}
-	err = cmp.Or(c.compareExisting(ctx), c.compareNew(ctx))
+	if len(stored.Topics) == 0 {
+		err = c.compareFirst(ctx)
+	} else {
+		err = cmp.Or(c.compareExisting(ctx), c.compareNew(ctx))
+	}
 	if err != nil {
 		return fmt.Errorf("cannot compare the topology with the stored one: %w", err)
 	}
@@ -80,7 +90,7 @@ func (c *comparison) compareExisting(ctx context.Context) error {
 	}
 	for _, name := range names {
 		d, was := details[name], c.stored[name]
-		now, used := c.wanted[name]
+		_, used := c.wanted[name]
 		switch {
 		case errors.Is(d.Err, kerr.UnknownTopicOrPartition), d.Err == nil && !bytes.Equal(d.ID[:], was.ID):
 			if !used {
@@ -90,22 +100,37 @@ func (c *comparison) compareExisting(ctx context.Context) error {
 			return fmt.Errorf("topic %s: %w", name, d.Err)
 		case was.Store != "":
 			c.compareStore(name, was)
-		case !used || now.Layout != was.Layout:
-			unread, err := c.unread(ctx, name)
+		default:
+			err := c.compareRepartition(ctx, name, was)
 			if err != nil {
 				return err
-			}
-			if unread {
-				c.differ("the topic %s has unprocessed records of the format %q, which this version does not read "+
-					"(run the previous version until it has no lag)", name, was.Layout)
 			}
 		}
 	}
 	return nil
 }
 
+func (c *comparison) compareRepartition(ctx context.Context, topic string, was storedTopic) error {
+	now, used := c.wanted[topic]
+	readable, lost := used && now.Layout == was.Layout, c.lostFields(topic, was, now)
+	if readable && len(lost) == 0 {
+		return nil
+	}
+	unread, err := c.unread(ctx, topic)
+	switch {
+	case !unread:
+	case readable:
+		c.differ("the topic %s has unprocessed records with %s", topic, describeLostFields(lost))
+	default:
+		c.differ("the topic %s has unprocessed records of the format %q, which this version does not read "+
+			"(run the previous version until it has no lag)", topic, was.Layout)
+	}
+	return err
+}
+
 func (c *comparison) compareStore(topic string, was storedTopic) {
 	now, used := c.wanted[topic]
+	lost := c.lostFields(was.Store, was, now)
 	switch {
 	case !used && was.Waiting && !was.Abandoned && c.a.built.IdleMs == 0:
 		c.differ("the store %s can have records that wait for a watermark, but this version has no watermarks "+
@@ -121,35 +146,102 @@ func (c *comparison) compareStore(topic string, was storedTopic) {
 	case was.Abandoned:
 		c.differ("the store %s has missed records while a version without it was running "+
 			"(delete the topic %s to start with an empty store)", was.Store, topic)
+	case len(lost) > 0:
+		c.differ("the store %s holds %s", was.Store, describeLostFields(lost))
 	}
 }
 
 // compareNew checks the stores that the stored topology does not have.
 func (c *comparison) compareNew(ctx context.Context) error {
-	var committed kadm.OffsetResponses
-	for _, sub := range c.a.built.Subs {
-		for _, spec := range sub.Stores {
-			_, known := c.stored[spec.Topic]
-			if known || spec.Waiting || c.a.mayStartEmpty(spec) {
-				continue
-			}
-			if committed == nil {
-				var err error
-				committed, err = c.committed(ctx)
-				if err != nil {
-					return err
-				}
-			}
-			for topic := range sortedKeys(committed) {
-				if spec.Reads(topic) && hasProgress(committed[topic]) {
-					c.differ("the store %s is new, and would miss the processed records of %s "+
-						"(list %q in Config.NewStores to accept that)", spec.Name, topic, spec.Operator)
-					break
-				}
-			}
+	stores := c.newStores()
+	if len(stores) == 0 {
+		return nil
+	}
+	committed, err := c.committed(ctx)
+	if err != nil {
+		return err
+	}
+	c.requireUnprocessed(stores, committed)
+	return nil
+}
+
+// compareFirst checks an application without a stored topology. It is new, was reset, comes from version 0.5.0, or had
+// no internal topics so far. Only the last kind has offsets that its tasks have committed, but no changelog.
+func (c *comparison) compareFirst(ctx context.Context) error {
+	stores := c.newStores()
+	if len(stores) == 0 {
+		return nil
+	}
+	// Another instance may be starting for the first time, so the changelogs are listed after the offsets.
+	committed, err := c.committed(ctx)
+	if errors.Is(err, kerr.GroupAuthorizationFailed) { // the instance reports that with its remedy when it joins
+		return nil
+	}
+	if err != nil || len(committed) == 0 {
+		return err
+	}
+	changelogs, err := existingTopics(ctx, c.cl, c.a.changelogTopics())
+	if err != nil || len(changelogs) > 0 {
+		return err
+	}
+	processed := kadm.OffsetResponses{}
+	committed.Each(func(o kadm.OffsetResponse) {
+		if engine.IsTaskMetadata(o.Metadata) {
+			processed.Add(o)
+		}
+	})
+	c.requireUnprocessed(stores, processed)
+	for _, spec := range stores {
+		topic := skippedInput(spec, committed)
+		if topic != "" && len(c.differences) == 0 {
+			c.a.cfg.Logger.Warn("the store starts empty at the offsets that were set for the group; to include "+
+				"earlier records, stop the application and run kafka-streams-application-reset",
+				"store", spec.Name, "topic", topic)
 		}
 	}
 	return nil
+}
+
+// changelogTopics returns the changelogs of the application.
+func (a *App) changelogTopics() (topics []string) {
+	for _, sub := range a.built.Subs {
+		for _, spec := range sub.Stores {
+			topics = append(topics, spec.Topic)
+		}
+	}
+	return topics
+}
+
+// newStores returns the stores that need all their input, and that the stored topology does not have.
+func (c *comparison) newStores() (stores []*engine.StoreSpec) {
+	for _, sub := range c.a.built.Subs {
+		for _, spec := range sub.Stores {
+			_, known := c.stored[spec.Topic]
+			if !known && !spec.Waiting && !c.a.mayStartEmpty(spec) {
+				stores = append(stores, spec)
+			}
+		}
+	}
+	return stores
+}
+
+func (c *comparison) requireUnprocessed(stores []*engine.StoreSpec, committed kadm.OffsetResponses) {
+	for _, spec := range stores {
+		if topic := skippedInput(spec, committed); topic != "" {
+			c.differ("the store %s is new, and would miss the processed records of %s "+
+				"(list %q in Config.NewStores to accept that)", spec.Name, topic, spec.Operator)
+		}
+	}
+}
+
+// skippedInput returns an input topic of a store that has records before the committed offsets, or "".
+func skippedInput(spec *engine.StoreSpec, committed kadm.OffsetResponses) string {
+	for topic := range sortedKeys(committed) {
+		if spec.Reads(topic) && hasProgress(committed[topic]) {
+			return topic
+		}
+	}
+	return ""
 }
 
 func (a *App) mayStartEmpty(spec *engine.StoreSpec) bool {

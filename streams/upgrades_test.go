@@ -80,24 +80,14 @@ func countIn(b *streams.Builder, sizes ...time.Duration) *streams.Builder {
 func TestChangedTopologyIsCheckedAfterAFullStop(t *testing.T) {
 	deploy(t, func(d *deployment) {
 		version := func(sizes ...time.Duration) *streams.Builder { return countIn(streams.New("app"), sizes...) }
-		rejected := func(b *streams.Builder, difference string) {
-			t.Helper()
-			before, err := d.topics(), d.run(b)
-			if !errors.Is(err, streams.ErrTopology) || !strings.Contains(err.Error(), difference) {
-				t.Errorf("Run returned %v, want %q", err, difference)
-			}
-			if after := d.topics(); !slices.Equal(after, before) {
-				t.Errorf("the rejected version changed the topics from %q to %q", before, after)
-			}
-		}
 		d.send("a", at(0))
 		d.must(d.run(version(time.Minute)))
-		rejected(version(5*time.Minute), "windows of 1m0s")
-		rejected(version(time.Minute, time.Hour), `list "x" in Config.NewStores`)
+		d.rejects(version(5*time.Minute), "windows of 1m0s")
+		d.rejects(version(time.Minute, time.Hour), `list "x" in Config.NewStores`)
 		d.config.NewStores = []string{"x"}
 		d.must(d.run(version(time.Minute, time.Hour)))
 		d.must(d.run(version(time.Minute)))
-		rejected(version(time.Minute, time.Hour), "the store x has missed records")
+		d.rejects(version(time.Minute, time.Hour), "the store x has missed records")
 		_, err := kadm.NewClient(d.cl).DeleteTopics(d.t.Context(), "app-w-changelog", "app-x-changelog")
 		d.must(err)
 		d.must(d.run(version(5*time.Minute, time.Hour)))

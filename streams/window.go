@@ -211,7 +211,7 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 	value := s.value
 	if w.kind == kindSliding {
 		value = requireCodec(b, n, "values", s.value)
-		b.addLayout(name+"-buffer", formats(key, value))
+		addFormats(b, name+"-buffer", key, value)
 	}
 	then(s.p, t.p, func(task *engine.Task, out func(rec[Windowed[K], change[A]])) func(rec[K, V]) {
 		x := &windower[K, V, A]{

@@ -3,6 +3,8 @@ package engine
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/moldau/moldau/streams/internal/fields"
 )
 
 // Kind is the type of a store. It determines the key format and the contents of the changelog. All
@@ -31,6 +33,8 @@ type StoreSpec struct {
 	Upstream    []*Source // the sources of external topics whose records reach the store
 	Layout      string    // describes the encoding; instances compare it
 	Depth       int       // maximum number of stateful operators downstream of the store in its task
+	// Members returns the JSON members of the values. It is nil if the store does not hold values of the application.
+	Members func() fields.Members
 	// Headers makes the store keep, for each key, the headers of the record that last changed it.
 	// They are the record headers in the changelog, and a separate entry in the local state.
 	Headers bool

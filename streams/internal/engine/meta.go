@@ -59,6 +59,13 @@ func Notes(committed []Offset) map[string]int64 {
 	return notes
 }
 
+// IsTaskMetadata reports whether a task has committed an offset with this metadata. Tools that set offsets, such as
+// kafka-streams-application-reset, write none.
+func IsTaskMetadata(text string) bool {
+	_, times := decodeMeta(text)
+	return times != nil
+}
+
 // encodeMeta encodes offset metadata as Kafka Streams does: version 2, the partition time, and then
 // names with their times.
 func encodeMeta(at int64, times map[string]*int64) string {

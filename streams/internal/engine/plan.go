@@ -3,6 +3,8 @@ package engine
 import (
 	"regexp"
 	"slices"
+
+	"github.com/moldau/moldau/streams/internal/fields"
 )
 
 // Header is a record header.
@@ -87,6 +89,8 @@ type Source struct {
 	Partitions int32
 	Layout     string // for an internal topic; see StoreSpec.Layout
 	Open       func(*Task) func(*Message)
+	// Members is like StoreSpec.Members, for an internal topic.
+	Members func() fields.Members
 	// TimeOf returns the time by which a task orders a record among its sources. If it is nil, the
 	// task uses the record timestamp. TimeOf panics only with a Blameless error.
 	TimeOf func(*Message) int64
