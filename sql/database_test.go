@@ -42,7 +42,7 @@ func TestProtobufKeyCannotHoldANullAmongOthers(t *testing.T) {
 	s.run(oneWay + "CREATE TABLE counts WITH (KEY_FORMAT='PROTOBUF_NOSR') AS " +
 		"SELECT page, n, COUNT(*) AS c FROM clicks GROUP BY page, n;")
 	c.write("clicks", "a", "{}")
-	s.awaitResponse("EXPLAIN CTAS_COUNTS_1;", "the key of the result is NULL")
+	s.awaitResponse("EXPLAIN CTAS_COUNTS_1;", "use KEY_PROTOBUF_NULLABLE_REPRESENTATION='OPTIONAL'")
 }
 
 func TestFullJoinStopsAtTwoNullKeys(t *testing.T) {

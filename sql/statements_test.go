@@ -195,6 +195,7 @@ func TestPushQueryJoinsInTimestampOrder(t *testing.T) {
 func TestPullOnProtobufTable(t *testing.T) {
 	s := newCluster(t).start()
 	s.run(`CREATE TABLE raw (k INT PRIMARY KEY, n INT, s STRING, b BOOLEAN, a ARRAY<INT>, r STRUCT<x DOUBLE>, none STRUCT<x INT>) WITH (KAFKA_TOPIC='raw', FORMAT='JSON', PARTITIONS=1);
+		SET 'moldau.sql.rules'='ksqldb';
 		CREATE TABLE plain WITH (VALUE_FORMAT='PROTOBUF_NOSR') AS SELECT * FROM raw;
 		CREATE TABLE nullable WITH (VALUE_FORMAT='PROTOBUF_NOSR', VALUE_PROTOBUF_NULLABLE_REPRESENTATION='OPTIONAL') AS SELECT * FROM raw;
 		INSERT INTO raw (k, r) VALUES (1, STRUCT(x := CAST(NULL AS DOUBLE)));`)

@@ -141,7 +141,7 @@ func asScanned(sink *plan.Sink, q *plan.Query, env Env) (func(r row.Row, time in
 		}
 		out[len(prefix)] = row.Int(time)
 		values := gather(out[len(prefix)+plan.PseudoColumns:], r, sink.Value)
-		if spec.LosesNulls() {
+		if spec.LosesNulls() && !q.FollowsDatabase() { // otherwise the sink writes no default for a NULL
 			for i, c := range columns {
 				values[i] = spec.WithDefaults(values[i], c.Type)
 			}

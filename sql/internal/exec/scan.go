@@ -68,6 +68,10 @@ func (b *builder) newReader(n *plan.Scan, used []bool) (*reader, error) {
 	if n.KeyLen > 0 {
 		r.key, errs[0] = key.NewDecoder(nil)
 	}
+	declared := !s.Derived() && !s.Key.Sampled
+	if declared && n.KeyLen == 1 && b.q.FollowsDatabase() {
+		r.key = format.WithNullMarker(r.key, n.Table)
+	}
 	r.value, errs[1] = value.NewDecoder(usedValues)
 	r.timeOf, errs[2] = timestampOf(b.q, s.TimestampColumn, s.TimestampFormat)
 	return r, errors.Join(errs[:]...)

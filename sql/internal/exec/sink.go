@@ -3,7 +3,6 @@ package exec
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/format"
@@ -30,11 +29,12 @@ type Writer struct {
 
 // NewWriter returns a Writer for a source. It writes with the latest registered schemas if they can
 // hold the columns, so that its keys have the same bytes as the keys of other producers.
-func NewWriter(s *catalog.Source, env Env) (*Writer, error) { return newWriter(s, env, true) }
+func NewWriter(s *catalog.Source, env Env) (*Writer, error) { return newWriter(s, env, true, false) }
 
-func newWriter(s *catalog.Source, env Env, shared bool) (*Writer, error) {
+func newWriter(s *catalog.Source, env Env, shared, readsBack bool) (*Writer, error) {
 	key, value := s.KeyTarget(env.Registry), s.ValueTarget(env.Registry)
 	key.PreferLatest, value.PreferLatest = shared, shared
+	key.ReadsBack, value.ReadsBack = readsBack, readsBack
 	w := &Writer{arena: &arena{}, buffer: make([]byte, 0, 256)}
 	var keyErr, valueErr error
 	if len(key.Columns) > 0 {
@@ -88,7 +88,7 @@ func gather(into, from row.Row, positions []int) row.Row {
 var errNullKey = errors.New("the key of the result is NULL, so the table cannot store the row")
 
 func (b *builder) sink(n *plan.Sink) {
-	w, err := newWriter(n.Source, b.env, n.Shared)
+	w, err := newWriter(n.Source, b.env, n.Shared, b.q.FollowsDatabase())
 	b.errs = append(b.errs, err)
 	var f flow
 	if len(b.q.Earlier) > 0 {
@@ -104,8 +104,6 @@ func (b *builder) sink(n *plan.Sink) {
 	})
 	keys, values := make(row.Row, len(n.Key)), make(row.Row, len(n.Value))
 	needsKey := n.Source.Kind == catalog.Table && len(n.Key) > 0
-	// Protobuf writes NULL like a default value, so two rows would share a key.
-	losesNulls := n.Source.Key.LosesNulls() && len(n.Key) > 1 && b.q.FollowsDatabase()
 	fits, deletes := schemaCheck(n, b.env), followsTable(n.Input) && !b.q.StopsOnBadRecords()
 	streams.Transform(s, func(task streams.Task, emit func(streams.Item[[]byte, []byte])) func(item) {
 		return func(it item) {
@@ -117,8 +115,11 @@ func (b *builder) sink(n *plan.Sink) {
 					key = appendWindow(key, n.Source.Window, it.Value[n.KeyLen:])
 				}
 			}
-			collides := losesNulls && slices.ContainsFunc(keys, row.Value.IsNull)
-			if (key == nil || collides) && err == nil && needsKey {
+			if it.Null && needsKey && errors.Is(err, format.ErrAltered) { // the topic never got the row
+				task.Drop()
+				return
+			}
+			if key == nil && err == nil && needsKey {
 				if !it.Null {
 					b.problem(errNullKey)
 				}
@@ -129,7 +130,8 @@ func (b *builder) sink(n *plan.Sink) {
 				value, err = w.encode(w.value, "value", gather(values, it.Value, n.Value))
 			}
 			if err != nil {
-				if ok, unknown := fits(it.Value); ok || unknown != nil || !deletes {
+				ok, unknown := fits(it.Value)
+				if (ok && !errors.Is(err, format.ErrAltered)) || unknown != nil || !deletes {
 					task.Fail("encode", recordError(err))
 				}
 				if !it.Null {

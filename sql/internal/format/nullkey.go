@@ -15,6 +15,9 @@ const (
 
 var errReservedKey = errors.New("the key has the bytes that denote NULL")
 
+var errMarkedKey = errors.New("the key denotes NULL, which a declared table cannot hold; " +
+	"read the table of the query that writes the topic, or use COALESCE in that query's key")
+
 func (t Target) nullKey() string {
 	if t.Spec.Name == JSON {
 		return jsonNullKey
@@ -35,10 +38,36 @@ func (t Target) NewDecoder(used []bool) (Decoder, error) {
 // NewEncoder returns an encoder. It contacts the registry when it encodes its first row.
 func (t Target) NewEncoder() (Encoder, error) {
 	e, err := t.newEncoder()
-	if err != nil || !t.NullKey {
+	if err != nil {
 		return e, err
 	}
-	return nullKeyEncoder{e, t.nullKey()}, nil
+	if t.NullKey {
+		e = nullKeyEncoder{e, t.nullKey()}
+	}
+	if t.ReadsBack && len(t.Columns) > 0 {
+		return t.withReadBack(e)
+	}
+	return e, nil
+}
+
+// WithNullMarker adapts the decoder of the only key column of a declared source, whose topic can hold the results of
+// a query. A stream reads the marker as a missing key. A declared table has no row for NULL, so it rejects the marker.
+func WithNullMarker(d Decoder, table bool) Decoder { return markerDecoder{d, table} }
+
+type markerDecoder struct {
+	Decoder
+	table bool
+}
+
+func (d markerDecoder) Decode(data []byte, into row.Row) (present bool, err error) {
+	switch {
+	case string(data) != markedNullKey:
+		return d.Decoder.Decode(data, into)
+	case d.table:
+		return false, errMarkedKey
+	}
+	into[0] = row.Null
+	return false, nil
 }
 
 type nullKeyDecoder struct {

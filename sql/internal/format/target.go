@@ -48,6 +48,8 @@ type Target struct {
 	Inferred bool
 	// NullKey gives a NULL in the only key column an encoding. See nullkey.go.
 	NullKey bool
+	// ReadsBack makes an encoder fail with ErrAltered instead of writing what a decoder would read as another row.
+	ReadsBack bool
 }
 
 // Schema returns the schema that is generated for the columns.

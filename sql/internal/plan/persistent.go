@@ -154,6 +154,7 @@ func (p *planner) createAs(stmt *ast.CreateAs, text string) *Change {
 		s.DerivedFrom = append(s.DerivedFrom, source.Name)
 	}
 	p.sinkFormats(w, s, res.first, slices.ContainsFunc(stmt.Query.PartitionBy, isNull))
+	p.keepNulls(stmt, s, old)
 	var state *State
 	if s.Kind == catalog.Table {
 		state = p.keepResults(res)
@@ -222,6 +223,22 @@ func (p *planner) sinkFormats(w properties, s, first *catalog.Source, withoutKey
 		if len(have) < len(part) || !have[:len(part)].Equal(part) {
 			rejectf(sqlerr.RegistrySchema, w.stmt, "the schema with the id %d has the columns %s, which do not start with the result columns %s", spec.SchemaID, have, part)
 		}
+	}
+}
+
+// keepNulls gives a generated Protobuf schema optional value fields, unless a property has chosen the representation.
+// old is the source that s replaces, or nil.
+func (p *planner) keepNulls(at ast.Node, s, old *catalog.Source) {
+	if !p.followsDatabase() || !s.Value.LosesNulls() || s.Value.Nullable != "" {
+		return
+	}
+	switch {
+	case old != nil:
+		s.Value.Nullable = old.Value.Nullable
+	case s.Value.Name == format.ProtobufNoSR && p.topic(at, s.Topic).Exists:
+		// The existing records name no schema, so their omitted zeros would become NULL.
+	default:
+		s.Value.Nullable = format.NullableOptional
 	}
 }
 
