@@ -81,6 +81,9 @@ func registered(t *testing.T) (routes []string) {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "/sdktest/") || strings.Contains(path, "/sqltest/") {
 				return err
 			}
+			if strings.Contains(path, "/testdata/") { // a test's program is not part of the service
+				return nil
+			}
 			source, err := os.ReadFile(path)
 			isService = isService || strings.Contains(string(source), "return service.Definition{")
 			for line := range strings.Lines(string(source)) {
