@@ -121,12 +121,13 @@ func (a *API) presenceOf(ctx context.Context, c *Cluster, mask Mask, topic strin
 	if err != nil {
 		found = last.presence
 	}
+	now := a.Clock.Mono()
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	if cache.results == nil || len(cache.results) > maskTopicsMax*maskTopicsMax {
 		cache.results = map[presenceKey]cachedPresence{}
 	}
-	cache.results[key] = cachedPresence{found, a.Clock.Mono()}
+	cache.results[key] = cachedPresence{found, now}
 	return found
 }
 

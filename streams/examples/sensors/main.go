@@ -28,7 +28,8 @@ func topology() (*streams.Topology, error) {
 		Add: func(_ string, celsius float64, m mean) mean { return mean{m.Sum + celsius, m.Readings + 1} },
 	}).To("means")
 	byMinute.Late().To("too-late")
-	return b.Build()
+	// Behind a repartition topic, a window closes later, and could still include the late reading.
+	return b.KeepPartitions().Build()
 }
 
 func input() []demo.Event {

@@ -23,10 +23,10 @@ func (s *shop) createUsers(ctx context.Context) error {
 		path string
 		body object
 	}{
-		{"/access/preset", object{"principal": "checkout", "produce": []string{ordersTopic}}},
 		{"/users", object{"name": "checkout", "password": rand.Text()}},
-		{"/access/preset", object{"principal": "packer", "consume": []string{shipmentsTopic}, "groups": []string{packersGroup}}},
+		{"/access/preset", object{"principal": "checkout", "produce": []string{ordersTopic}}},
 		{"/users", object{"name": "packer", "password": rand.Text()}},
+		{"/access/preset", object{"principal": "packer", "consume": []string{shipmentsTopic}, "groups": []string{packersGroup}}},
 		{"/quotas", object{"user": "checkout", "values": object{"producer_byte_rate": 5_000_000}}},
 	} {
 		if err := console.Call(ctx, http.MethodPost, change.path, change.body, nil); err != nil {
