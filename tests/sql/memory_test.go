@@ -34,6 +34,7 @@ const (
 func TestDefaultMemoryLimit(t *testing.T) {
 	peer.Heavy(t)
 	if runtime.GOOS != "linux" {
+		// Only Linux reports the peak resident size of another running process.
 		t.Skip("the test reads the peak memory from /proc")
 	}
 	for _, load := range []struct {
