@@ -83,10 +83,11 @@ type Broker struct {
 	// ToControllersPlain is true if this node opens such connections. Both are used while a cluster
 	// migrates to TLS.
 	ControllerPlain, ToControllersPlain bool
-	AuditTopic                          string   // receives a copy of the audit file; empty if disabled
-	HTTPListen                          string   // empty if HTTP is disabled
-	HTTPDiagnostics                     string   // network, local or none
-	HTTPTokenFile                       string   // empty if the metrics are open
+	AuditTopic                          string // receives a copy of the audit file; empty if disabled
+	HTTPListen                          string // empty if HTTP is disabled
+	HTTPDiagnostics                     string // network, local or none
+	HTTPMetricsPublic                   bool
+	HTTPTokenFile                       string   // empty if there is no token
 	HTTPTLSListener                     string   // empty for plain HTTP
 	PyroscopeURL                        string   // empty if disabled
 	Services                            []string // services that run alongside the node, as name or name=file
@@ -253,6 +254,7 @@ func (b *Broker) fill(l Layers) {
 	b.HTTPListen = v("moldau.http.listen").Text
 	b.HTTPDiagnostics = v("moldau.http.diagnostics").Text
 	b.HTTPTokenFile = v("moldau.http.metrics.token.file").Text
+	b.HTTPMetricsPublic = v("moldau.http.metrics.public").Bool
 	b.HTTPTLSListener = strings.ToUpper(v("moldau.http.tls.listener").Text)
 	b.PyroscopeURL = v("moldau.pyroscope.url").Text
 	b.Services = v("moldau.services").List

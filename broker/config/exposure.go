@@ -20,9 +20,11 @@ func (l *loader) exposure(b *Broker) {
 	}
 	switch host, _, err := splitHostPort(b.HTTPListen); {
 	case err != nil || local(host):
-	case b.HTTPTokenFile == "" && b.HTTPDiagnostics == "network":
+	case b.HTTPTokenFile == "" && b.Secured() && !b.HTTPMetricsPublic:
+		l.warn("moldau.http.listen=%s serves metrics without names: set moldau.http.metrics.token.file", b.HTTPListen)
+	case b.HTTPTokenFile == "" && b.HTTPDiagnostics == "network" && !b.Secured():
 		l.warn("moldau.http.listen=%s is open to the network without authentication; any client that can connect can read metrics and profiles", b.HTTPListen)
-	case b.HTTPTokenFile == "":
+	case b.HTTPTokenFile == "" || b.HTTPMetricsPublic:
 		l.warn("moldau.http.listen=%s is open to the network without authentication; any client that can connect can read metrics", b.HTTPListen)
 	case b.HTTPTLSListener == "":
 		l.warn("moldau.http.listen=%s receives its token without encryption: set moldau.http.tls.listener", b.HTTPListen)
@@ -61,9 +63,19 @@ func Exposed(setting func(name string) string) (open []string) {
 	return open
 }
 
+// Secured reports whether the node has an authorizer, or authenticates the clients of a listener.
+func (b *Broker) Secured() bool {
+	return b.Authorize || slices.ContainsFunc(b.Listeners, func(o Listener) bool {
+		return authenticates(o, b.ListenerValue(o.Name, "ssl.client.auth"))
+	})
+}
+
+func authenticates(o Listener, clientAuth string) bool {
+	return o.SASL() || (o.TLS() && strings.EqualFold(trim(clientAuth), "required"))
+}
+
 func exposed(o Listener, clientAuth string) bool {
-	named := o.SASL() || o.TLS() && strings.EqualFold(trim(clientAuth), "required")
-	return !named && !local(o.Host)
+	return !authenticates(o, clientAuth) && !local(o.Host)
 }
 
 // local reports whether host is reachable only from this host. Every name other than localhost is

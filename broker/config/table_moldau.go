@@ -49,9 +49,17 @@ func moldauEntries() []Entry {
 		{Name: "moldau.http.listen", Type: String, Scope: ScopeBroker, Default: value("127.0.0.1:9644"), Importance: Medium,
 			Doc: "The address of the HTTP server for /metrics, /healthz, /readyz and /debug/pprof. An empty value disables the server."},
 		{Name: "moldau.http.diagnostics", Type: String, Scope: ScopeBroker, Default: value("network"), Valid: oneOf{"network", "local", "none"}, Importance: Medium, Protects: true,
-			Doc: "Which HTTP clients may read the profiles and slow requests below /debug. With network, every client that may read /metrics. With local, only clients on the node's own host. With none, no client."},
+			Doc: "Which HTTP clients may read the profiles and slow requests below /debug. With network, clients on " +
+				"every host. With local, only clients on the node's own host. With none, no client. A node with " +
+				"authentication or an authorizer also requires a token of moldau.http.metrics.token.file."},
+		{Name: "moldau.http.metrics.public", Type: Boolean, Scope: ScopeBroker, Default: value("false"),
+			Importance: Medium, Protects: true,
+			Doc: "Whether scrapes without a token receive the metrics that name topics, groups and users, although " +
+				"the node has authentication, an authorizer or a token file."},
 		{Name: "moldau.http.metrics.token.file", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium, Protects: true,
-			Doc: "A file with the bearer tokens that may read /metrics, one per line. The node's services accept them too. A change of the file applies immediately. An empty value leaves the node's metrics open."},
+			Doc: "A file with the bearer tokens that may read /metrics, one per line. The node's services accept " +
+				"them too. A change of the file applies immediately. With an empty value, a node with " +
+				"authentication or an authorizer serves totals without names, and any other node serves all metrics."},
 		{Name: "moldau.http.tls.listener", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium, Protects: true,
 			Doc: "The TLS listener whose certificate the HTTP server uses for HTTPS. The server requests no client certificate. An empty value selects plain HTTP."},
 		{Name: "moldau.controller.plaintext", Type: String, Scope: ScopeBroker, Default: value("never"), Valid: oneOf{"never", "accept", "connect"}, Importance: Low,

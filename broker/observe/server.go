@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/security/totals"
 	"github.com/moldau/moldau/net/transport"
 )
 
@@ -66,6 +67,8 @@ type Config struct {
 	CPUProfile http.Handler
 	// TLS, if not nil, makes the server use HTTPS.
 	TLS *tls.Config
+	// HidesNames, if not nil, reports whether a scrape receives totals instead of the series with names.
+	HidesNames func(*http.Request) bool
 	// Wrap, if not nil, wraps the handler of all requests, for example to authorize them.
 	Wrap func(http.Handler) http.Handler
 }
@@ -136,7 +139,7 @@ func handler(cfg *Config) http.Handler {
 	}
 	registry.MustRegister(cfg.More...)
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: scrapesMax, ErrorHandling: promhttp.ContinueOnError}))
+	mux.Handle("GET /metrics", metricsHandler(registry, cfg.HidesNames))
 	mux.HandleFunc("GET /healthz", probe(cfg.Live, cfg.Troubles))
 	mux.HandleFunc("GET /readyz", readiness(cfg))
 	mux.HandleFunc("GET /debug/slow", node.slowRequests)
@@ -146,6 +149,27 @@ func handler(cfg *Config) http.Handler {
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	mux.HandleFunc("GET /{$}", index)
 	return mux
+}
+
+// metricsHandler returns the handler of /metrics.
+func metricsHandler(registry *prometheus.Registry, hidesNames func(*http.Request) bool) http.HandlerFunc {
+	options := promhttp.HandlerOpts{MaxRequestsInFlight: scrapesMax, ErrorHandling: promhttp.ContinueOnError}
+	marker := prometheus.NewRegistry()
+	marker.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "moldau_scrape_reduced", Help: "1 if this response has totals instead of names.",
+	}, func() float64 { return 1 }))
+	// These labels have fixed values or node IDs. Any other label counts as a name, so a new one is hidden.
+	withoutNames := totals.Of(registry, "cause", "event", "kind", "leader", "level", "listener", "mechanism",
+		"operation", "outcome", "path", "peer", "quantile", "reason", "request", "service", "state", "type", "version")
+	all := promhttp.HandlerFor(registry, options)
+	reduced := promhttp.HandlerFor(prometheus.Gatherers{withoutNames, marker}, options)
+	return func(w http.ResponseWriter, r *http.Request) {
+		if hidesNames != nil && hidesNames(r) {
+			reduced.ServeHTTP(w, r)
+			return
+		}
+		all.ServeHTTP(w, r)
+	}
 }
 
 // readiness returns the handler of /readyz. With the parameter synced, a rolling restart can wait

@@ -34,7 +34,9 @@ func (h *Host) ListenEndpoint(protocol, address string, defaultPort int) (e *End
 	callers := h.httpServer.callers
 	e = &Endpoint{RequiresSecret: callers.method == "BASIC" || callers.method == "BEARER"}
 	e.RequiresTLS = e.RequiresSecret && h.clients.security.tls != nil || len(all) > 0 && !slices.ContainsFunc(all, isPlain)
+	requiresCertificate := false
 	if i := slices.IndexFunc(all, isSecured); i >= 0 {
+		requiresCertificate = e.RequiresTLS && h.Settings.clientAuth(all[i].name) == "required"
 		https, err := h.serverTLS(all[i].name, callers.byCertificate())
 		if err != nil {
 			return nil, err
@@ -52,11 +54,14 @@ func (h *Host) ListenEndpoint(protocol, address string, defaultPort int) (e *End
 		e.Listener, err = h.listenOnLoopback(defaultPort)
 		return e, err
 	}
+	host, _, _ := net.SplitHostPort(address) // Listen reports an invalid address
+	if !isLoopback(host) && !requiresCertificate {
+		if err := h.checkLending(protocol + "://" + address); err != nil {
+			return nil, err
+		}
+	}
 	if e.Listener, err = h.Listen(address); err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", address, err)
-	}
-	if host, _, _ := net.SplitHostPort(address); callers.method == "NONE" && host != "localhost" && !net.ParseIP(host).IsLoopback() {
-		h.Logger.Warn("any client that can connect has the permissions of this service's user; set authentication.method", "protocol", protocol)
 	}
 	return e, nil
 }

@@ -31,6 +31,9 @@ type Definition struct {
 	// Remotes lists the prefixes of the client settings of other clusters that the service connects
 	// to, such as "source.". Settings without the prefix never apply to such a cluster.
 	Remotes []string
+	// Credentials names credentials that the service uses although they are not in its settings. It is
+	// empty if there are none.
+	Credentials string
 	// OnRequest excludes the service from `moldau start --with all`.
 	OnRequest bool
 	// OptionsVariable names the environment variable with the Java options of the replaced system, if

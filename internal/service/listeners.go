@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -75,11 +74,10 @@ func (f *httpServer) checkListeners(all []address) error {
 			return fmt.Errorf("setting %s cannot be enforced: listeners has no HTTPS listener named %s", setting, name)
 		}
 	}
-	open := func(a address) bool {
-		return a.host != "localhost" && !net.ParseIP(a.host).IsLoopback() && (!a.secured() || s.clientAuth(a.name) != "required")
-	}
-	if f.callers.method == "NONE" && len(f.host.clients.security.own) > 0 && slices.ContainsFunc(all, open) {
-		f.host.Logger.Warn("any client that can connect has the permissions of this service's user; set authentication.method")
+	if i := slices.IndexFunc(all, s.admitsNetwork); i >= 0 {
+		if err := f.host.checkLending(all[i].String()); err != nil {
+			return err
+		}
 	}
 	switch required := s.clientAuth("https") == "required"; {
 	case required && !slices.ContainsFunc(all, address.secured):

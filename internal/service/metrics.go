@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/security/scrapetoken"
+	"github.com/moldau/moldau/internal/security/totals"
 )
 
 // metrics serves /metrics. Labels can name groups, topics and connectors. If the service
@@ -39,7 +40,8 @@ func newMetrics(f *httpServer, registry *prometheus.Registry, tokens scrapetoken
 		})
 		return promhttp.HandlerFor(prometheus.Gatherers{series, own}, promhttp.HandlerOpts{MaxRequestsInFlight: 4, ErrorHandling: promhttp.ContinueOnError})
 	}
-	return &metrics{all: handler(registry, 0), reduced: handler(&totals{all: registry, sums: map[string]float64{}}, 1), tokens: tokens, server: f}
+	withoutNames := totals.Of(registry, "route", "status", "version", "state", "reason", "kind")
+	return &metrics{all: handler(registry, 0), reduced: handler(withoutNames, 1), tokens: tokens, server: f}
 }
 
 // auth returns the simplest way to scrape all metrics.

@@ -47,7 +47,10 @@ func commonSettings() []Setting {
 		{Name: "listeners", Kind: List, Doc: "Addresses to listen on, as http://host:port or https://host:port. The default is the service's standard port on 127.0.0.1."},
 		{Name: "host.name", Doc: "Host name by which other instances reach this instance. The default is the listener's address or the name of the host."},
 		{Name: "authentication.method", Default: "NONE", OneOf: []string{"NONE", "BASIC", "BEARER", "CERTIFICATE"},
-			Doc: "How callers authenticate: NONE, BASIC (a user of the cluster or of a password file), BEARER (a token) or CERTIFICATE (a TLS client certificate). Passwords and tokens are forwarded to the cluster."},
+			Doc: "How callers authenticate: NONE, BASIC (a user of the cluster or of a password file), " +
+				"BEARER (a token) or CERTIFICATE (a TLS client certificate). " +
+				"Passwords and tokens are forwarded to the cluster. " +
+				"A service that has credentials and listens beyond loopback does not start unless this is set."},
 		{Name: "super.users", Doc: "Users with all permissions, as User:name;User:name. Applies when the service evaluates the cluster's ACLs itself, which it does for certificates and for tokens that it validates."},
 		{Name: "allow.everyone.if.no.acl.found", Kind: Bool, Default: "false", Doc: "Whether to allow access to resources without ACLs when the service evaluates the ACLs itself. Use the same value as the brokers."},
 		{Name: "access.control.allow.origin", Kind: List, Doc: "Origins that may send cross-origin requests, as https://host:port. * allows all origins."},

@@ -154,7 +154,7 @@ offset.storage.partitions=1
 	s.background(s.maker)
 	for _, kind := range childKinds {
 		wait.Contains(t, scrapeTimeout, "service "+kind+": ready", func() string {
-			_, body := get(s.client, "https://"+s.broker.HTTP+"/readyz", "")
+			_, body := get(s.client, "https://"+s.broker.HTTP+"/readyz", token)
 			return body
 		})
 	}

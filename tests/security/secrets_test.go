@@ -55,6 +55,7 @@ func TestPlantedSecretsStayHidden(t *testing.T) {
 	a := &authority{t: t}
 	s.file("ca.pem", string(a.issue("ca", time.Now().Add(-time.Hour), time.Now().Add(time.Hour))))
 	s.start(stores+"ssl.keystore.location=DIR/ca.pem\nssl.truststore.location=DIR/ca.pem\nlistener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SSL\n"+
+		"moldau.http.metrics.token.file="+s.file("token", scrapeToken)+"\n"+
 		"moldau.log.level=debug\nmoldau.pyroscope.url="+withPassword+`
 		sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="`+planted+`" user_node="`+planted+`";`,
 		map[string]string{
@@ -102,7 +103,7 @@ func TestPlantedSecretsStayHidden(t *testing.T) {
 	s.call(planted, "GET", s.urls["console"]+"/api/clusters", "") // a password typed as the user name
 	s.call("", "GET", s.urls["console"]+"/api/sign-in/back?code="+planted, "")
 	for _, path := range []string{"metrics", "readyz", "debug/slow", "debug/pprof/cmdline", "debug/pprof/heap", "debug/pprof/goroutine", "debug/pprof/goroutine?debug=2"} {
-		_, response := s.call("", "GET", "http://"+s.node.HTTP+"/"+path, "")
+		response := getWithToken(t, "http://"+s.node.HTTP+"/"+path)
 		if unpacked, err := gzip.NewReader(bytes.NewReader([]byte(response))); err == nil {
 			b, _ := io.ReadAll(unpacked)
 			response = string(b)
@@ -124,4 +125,26 @@ func TestPlantedSecretsStayHidden(t *testing.T) {
 	}
 	check("the node's log", s.node.Log())
 	check("the audit log", s.auditLog())
+}
+
+const scrapeToken = "the-token-of-the-scrapes"
+
+// getWithToken returns the response of a node to a request with scrapeToken.
+func getWithToken(t *testing.T, url string) string {
+	t.Helper()
+	req, err := http.NewRequest(http.MethodGet, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Authorization", "Bearer "+scrapeToken)
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode == http.StatusUnauthorized {
+		t.Fatalf("%s: %s, %v", url, resp.Status, err)
+	}
+	return string(body)
 }

@@ -65,6 +65,7 @@ func (c *racks) secure() {
 		"ssl.keystore.location="+filepath.Join(certs, "node.pem"), "ssl.truststore.location="+ca,
 		"sasl.enabled.mechanisms=SCRAM-SHA-512", "sasl.jaas.config="+adminJAAS, "moldau.first.user=admin", "moldau.first.user.password="+adminPassword,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
+		"moldau.http.metrics.public=true",
 		"moldau.encryption.key=file://"+key,
 	)...)
 	trusted, err := os.ReadFile(ca)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"os"
 	"path"
 	"strings"
@@ -18,34 +19,71 @@ import (
 type httpGuard struct {
 	tokens      scrapetoken.File
 	diagnostics string // the value of moldau.http.diagnostics
+	secured     bool   // see config.Broker.Secured
+	public      bool   // the value of moldau.http.metrics.public
 }
 
 func newHTTPGuard(cfg *config.Broker) (httpGuard, error) {
-	g := httpGuard{scrapetoken.File{Path: cfg.HTTPTokenFile, Read: os.ReadFile}, cfg.HTTPDiagnostics}
+	g := httpGuard{
+		tokens:      scrapetoken.File{Path: cfg.HTTPTokenFile, Read: os.ReadFile},
+		diagnostics: cfg.HTTPDiagnostics, secured: cfg.Secured(), public: cfg.HTTPMetricsPublic,
+	}
 	return g, g.tokens.Check()
 }
 
 func (g httpGuard) wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		open, hasToken := g.tokens.Path == "", g.tokens.Accepts(r)
-		route := path.Clean(r.URL.Path)
-		isDebug := strings.HasPrefix(route, "/debug/")
+		route := r.URL.Path
+		isDebug := strings.HasPrefix(route+"/", "/debug/")
 		switch {
+		case !isCanonical(r.URL):
+			http.NotFound(w, r)
 		case route == "/healthz" || route == "/readyz": // probes have no credentials
-			if !hasToken && !fromThisHost(r) && (!open || g.diagnostics != "network") {
+			if !g.showsHealth(r) {
 				w = statusOnly{w}
 			}
-		case isDebug && g.diagnostics == "local" && fromThisHost(r):
-		case isDebug && g.diagnostics != "network":
-			http.Error(w, "moldau.http.diagnostics is "+g.diagnostics+": use 'moldau doctor --bundle' to collect profiles", http.StatusForbidden)
-			return
-		case !open && !hasToken:
+			next.ServeHTTP(w, r)
+		case isDebug && !g.reachesDiagnostics(r):
+			text := "moldau.http.diagnostics is " + g.diagnostics + ": use 'moldau doctor --bundle' to collect profiles"
+			http.Error(w, text, http.StatusForbidden)
+		case g.needsToken(isDebug) && !g.tokens.Accepts(r):
 			w.Header().Set("WWW-Authenticate", "Bearer")
-			http.Error(w, "send a token of "+scrapetoken.Property+" in the header Authorization: Bearer TOKEN", http.StatusUnauthorized)
-			return
+			text := "send a token of " + scrapetoken.Property + " in the header Authorization: Bearer TOKEN"
+			http.Error(w, text, http.StatusUnauthorized)
+		default:
+			next.ServeHTTP(w, r)
 		}
-		next.ServeHTTP(w, r)
 	})
+}
+
+// isCanonical reports whether a path has only one reading. The guard reads the decoded path, whereas the
+// router splits the encoded path and then cleans it.
+func isCanonical(u *url.URL) bool {
+	return u.RawPath == "" && (u.Path == path.Clean(u.Path) || u.Path == path.Clean(u.Path)+"/")
+}
+
+func (g httpGuard) reachesDiagnostics(r *http.Request) bool {
+	return g.diagnostics == "network" || (g.diagnostics == "local" && fromThisHost(r))
+}
+
+// needsToken reports whether a request fails without a token. A secured node does not trust the other users
+// of its host.
+func (g httpGuard) needsToken(isDebug bool) bool {
+	if isDebug {
+		return g.secured || (g.tokens.Path != "" && g.diagnostics != "local")
+	}
+	return g.tokens.Path != "" && !g.public
+}
+
+// hidesNames reports whether the response to a request must not name topics, groups, users or hosts.
+func (g httpGuard) hidesNames(r *http.Request) bool {
+	return g.secured && !g.public && !g.tokens.Accepts(r)
+}
+
+// showsHealth reports whether a health check receives its details.
+func (g httpGuard) showsHealth(r *http.Request) bool {
+	open := g.tokens.Path == "" && g.diagnostics == "network"
+	return !g.hidesNames(r) && (open || fromThisHost(r) || g.tokens.Accepts(r))
 }
 
 // fromThisHost reports whether the client runs on the node's host. Such a client has a loopback address,
@@ -71,7 +109,7 @@ func (s statusOnly) WriteHeader(status int) {
 	s.ResponseWriter.WriteHeader(status)
 	text := "ok\n"
 	if status != http.StatusOK {
-		text = "not ok; repeat the request on the node's host for details\n"
+		text = "not ok; send a token of " + scrapetoken.Property + " for details, or read the node's log\n"
 	}
 	_, _ = io.WriteString(s.ResponseWriter, text) // the client may have gone
 }
@@ -92,7 +130,7 @@ func (c *certificates) httpTLS(cfg *config.Broker) *tls.Config {
 // httpEndpoint describes the HTTP server for health reports.
 func httpEndpoint(cfg *config.Broker, address string) *healthapi.Endpoint {
 	e := &healthapi.Endpoint{Address: address, TLS: cfg.HTTPTLSListener != "", Auth: healthapi.ScrapeOpen}
-	if cfg.HTTPTokenFile != "" {
+	if !cfg.HTTPMetricsPublic && (cfg.HTTPTokenFile != "" || cfg.Secured()) {
 		e.Auth = healthapi.ScrapeToken
 	}
 	return e

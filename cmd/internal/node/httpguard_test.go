@@ -27,7 +27,7 @@ func TestHTTPGuard(t *testing.T) {
 		{"", "local", far, "", "/metrics", 200, true},
 		{"", "local", far, "", "/readyz", 200, false},
 		{"", "local", far, "", "/debug/slow", 403, false},
-		{"", "local", far, "", "/metrics/../%64ebug/slow", 403, false},
+		{"", "local", far, "", "/metrics/../%64ebug/slow", 404, false},
 		{"", "none", loopback, "", "/debug/slow", 403, false},
 		{"f", "network", far, "", "/debug/slow", 401, false},
 		{"f", "network", far, token, "/debug/slow", 200, true},
@@ -46,8 +46,49 @@ func TestHTTPGuard(t *testing.T) {
 		r.RemoteAddr = test.client
 		r.Header.Set("Authorization", "Bearer "+test.token)
 		tokens := scrapetoken.File{Path: test.file, Read: func(string) ([]byte, error) { return []byte(token), nil }}
-		httpGuard{tokens, test.diagnostics}.wrap(details).ServeHTTP(w, r)
+		httpGuard{tokens: tokens, diagnostics: test.diagnostics}.wrap(details).ServeHTTP(w, r)
 		if w.Code != test.status || (w.Body.String() == "details") != test.details {
+			t.Errorf("%+v: got %d %q", test, w.Code, w.Body)
+		}
+	}
+}
+
+func TestSecuredNodeNeedsToken(t *testing.T) {
+	const token = "0123456789abcdef"
+	for _, test := range []struct {
+		file, diagnostics, token, path string
+		public                         bool
+		status                         int
+		names                          bool
+	}{
+		{"", "network", "", "/metrics", false, 200, false},
+		{"", "network", "", "/readyz", false, 200, false},
+		{"", "network", "", "/debug/slow", false, 401, false},
+		{"", "local", "", "/debug/pprof/heap", false, 401, false},
+		{"", "network", "", "/metrics", true, 200, true},
+		{"", "network", "", "/debug/slow", true, 401, false},
+		{"f", "local", "", "/metrics", false, 401, false},
+		{"f", "local", "", "/metrics", true, 200, true},
+		{"f", "local", "", "/healthz", false, 200, false},
+		{"f", "local", "", "/debug/slow", false, 401, false},
+		{"f", "local", "", "/debug/pprof/..%2f..%2fhealthz", false, 404, false},
+		{"f", "local", "", "//debug/slow", false, 404, false},
+		{"f", "local", token, "/healthz", false, 200, true},
+		{"f", "local", token, "/metrics", false, 200, true},
+		{"f", "local", token, "/debug/pprof/", false, 200, true},
+	} {
+		tokens := scrapetoken.File{Path: test.file, Read: func(string) ([]byte, error) { return []byte(token), nil }}
+		guard := httpGuard{tokens: tokens, diagnostics: test.diagnostics, secured: true, public: test.public}
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, test.path, nil)
+		r.RemoteAddr = "127.0.0.1:1"
+		r.Header.Set("Authorization", "Bearer "+test.token)
+		guard.wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.WriteHeader(http.StatusOK)
+			if r.URL.Path != "/metrics" || !guard.hidesNames(r) {
+				io.WriteString(w, "names")
+			}
+		})).ServeHTTP(w, r)
+		if w.Code != test.status || (w.Body.String() == "names") != test.names {
 			t.Errorf("%+v: got %d %q", test, w.Code, w.Body)
 		}
 	}

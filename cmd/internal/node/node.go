@@ -169,7 +169,7 @@ func serveHTTP(ctx context.Context, e *environment, cfg *config.Broker, node sna
 	}
 	server, err := observe.New(observe.Config{
 		Listener: listener, Source: node, Clock: sysclock.New(), Events: e.events, Logger: logger, Process: true, More: more, CPUProfile: http.HandlerFunc(profiler.ServeCPUProfile),
-		TLS: e.keys.httpTLS(cfg), Wrap: guard.wrap,
+		TLS: e.keys.httpTLS(cfg), Wrap: guard.wrap, HidesNames: guard.hidesNames,
 		Live: node.node.Live, Ready: node.node.Healthy, Synced: node.node.Synced, InSync: node.node.InSync,
 		Troubles: func() []string { return append(node.node.Troubles(), supervisor.States()...) },
 	})

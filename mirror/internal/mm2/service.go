@@ -33,7 +33,10 @@ func Load(given []properties.Property, targets []string) (*service.Definition, *
 	}
 	warnings := c.Warnings
 	for _, cluster := range c.Clusters {
-		_, more, invalid := service.Load(def, cluster.Security)
+		security, more, invalid := service.Load(def, cluster.Security)
+		if security.HasCredentials() {
+			def.Credentials = "those of cluster " + cluster.Alias
+		}
 		if warnings = append(warnings, more...); invalid != nil {
 			err = errors.Join(err, fmt.Errorf("cluster %s: %w", cluster.Alias, invalid))
 		}

@@ -40,6 +40,8 @@
 {{- $_ := set $fixed "ssl.keystore.location" "/etc/moldau/tls/tls-combined.pem" -}}
 {{- $_ = set $fixed "ssl.truststore.location" "/etc/moldau/tls/ca.crt" -}}
 {{- end -}}
+{{- /* Without authentication, the brokers do not identify a service by its certificate. */ -}}
+{{- if and $v.tls.enabled (not $v.auth.enabled) }}{{ $_ = set $defaults "authentication.method" "NONE" }}{{ end -}}
 {{- if $v.auth.enabled -}}
 {{- $_ := set $defaults "authentication.method" "BASIC" -}}
 {{- $_ = set $defaults "config.providers" "file,dir,env" -}}

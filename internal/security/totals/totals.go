@@ -1,4 +1,5 @@
-package service
+// Package totals removes names from metrics, for callers that may not see them.
+package totals
 
 import (
 	"fmt"
@@ -13,10 +14,11 @@ import (
 // hiddenName replaces a name in a label. It is not a valid name of a topic.
 const hiddenName = "(hidden)"
 
-// totals is a Gatherer for callers that may not see names. It merges the series that differ only in
-// names. The metrics and their labels remain, so the same alerting rules apply.
-type totals struct {
-	all prometheus.Gatherer
+// Gatherer merges the series that differ only in names. The metrics and their labels remain, so the same
+// alerting rules apply.
+type Gatherer struct {
+	all    prometheus.Gatherer
+	public []string // the labels whose values no user has chosen
 
 	mu   sync.Mutex
 	last map[string]float64 // the counters with names at the previous scrape
@@ -25,15 +27,20 @@ type totals struct {
 	sums map[string]float64
 }
 
+// Of returns a Gatherer that treats all labels as names, except the public ones.
+func Of(all prometheus.Gatherer, public ...string) *Gatherer {
+	return &Gatherer{all: all, public: public, sums: map[string]float64{}}
+}
+
 // Gather implements prometheus.Gatherer.
-func (t *totals) Gather() ([]*dto.MetricFamily, error) {
+func (t *Gatherer) Gather() ([]*dto.MetricFamily, error) {
 	t.mu.Lock() // a scrape that is overtaken would appear to reset the counters
 	defer t.mu.Unlock()
 	families, err := t.all.Gather()
 	before := t.last
 	t.last = map[string]float64{}
 	for _, family := range families {
-		if slices.ContainsFunc(family.Metric, func(m *dto.Metric) bool { return slices.ContainsFunc(m.Label, isName) }) {
+		if slices.ContainsFunc(family.Metric, t.hasName) {
 			family.Metric = t.merge(family, before)
 		}
 	}
@@ -41,11 +48,11 @@ func (t *totals) Gather() ([]*dto.MetricFamily, error) {
 }
 
 // merge returns the merged series of a counter or a gauge, and nothing for other types.
-func (t *totals) merge(family *dto.MetricFamily, before map[string]float64) (merged []*dto.Metric) {
+func (t *Gatherer) merge(family *dto.MetricFamily, before map[string]float64) (merged []*dto.Metric) {
 	name := family.GetName()
 	values := map[string]*float64{}
 	for _, m := range family.Metric {
-		labels := hideNames(m.Label)
+		labels := t.hideNames(m.Label)
 		key := seriesKey(name, labels)
 		total, known := values[key]
 		if !known {
@@ -85,16 +92,15 @@ func mergeGauge(name string, a, b float64) float64 {
 	return a + b
 }
 
-// isName reports whether users may have chosen the value of a label.
-func isName(l *dto.LabelPair) bool {
-	return !slices.Contains([]string{"route", "status", "version", "state", "reason", "kind"}, l.GetName())
-}
+func (t *Gatherer) hasName(m *dto.Metric) bool { return slices.ContainsFunc(m.Label, t.isName) }
+
+func (t *Gatherer) isName(l *dto.LabelPair) bool { return !slices.Contains(t.public, l.GetName()) }
 
 // hideNames returns a copy, because collectors reuse their labels.
-func hideNames(labels []*dto.LabelPair) []*dto.LabelPair {
+func (t *Gatherer) hideNames(labels []*dto.LabelPair) []*dto.LabelPair {
 	labels = slices.Clone(labels)
 	for i, l := range labels {
-		if isName(l) {
+		if t.isName(l) {
 			labels[i] = &dto.LabelPair{Name: l.Name, Value: new(hiddenName)}
 		}
 	}
