@@ -34,12 +34,12 @@ func startSharedNode(t testing.TB, flags ...string) sharedNode {
 	if err := os.WriteFile(password, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	flags = append(node.SetFlags("moldau.http.metrics.public=true"), flags...)
 	n := sharedNode{node.Start(t, node.Options{Flags: append(flags,
 		"--first-user", "root", "--first-user-password-file", password,
 		"--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
 		"--set", "sasl.enabled.mechanisms=SCRAM-SHA-512", "--set", "group.initial.rebalance.delay.ms=0",
 		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:root",
-		"--set", "moldau.http.metrics.public=true",
 	)}), t}
 	for _, user := range []string{"alice", "bob"} {
 		n.succeeds("root", "user set "+user+" --new-password-file "+password)
