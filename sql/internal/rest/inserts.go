@@ -21,6 +21,9 @@ const pendingRowsMax = 1000
 func (a *api) inserts(w http.ResponseWriter, r *http.Request) error {
 	controller := http.NewResponseController(w)
 	_ = controller.EnableFullDuplex() // HTTP/2 always is
+	if r.ProtoMajor == 1 {            // the read deadline below would cancel all later requests of the connection
+		w.Header().Set("Connection", "close")
+	}
 	input := bufio.NewScanner(r.Body)
 	input.Buffer(nil, bodyBytesMax)
 	var args struct {
