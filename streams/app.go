@@ -59,6 +59,7 @@ type App struct {
 	state     string
 	// groupRevision is the oldest revision of the instances, as of the last assignment.
 	groupRevision int
+	lastLate      int64 // the result of late when the last session ended
 }
 
 // NewApp returns an instance of the application. The instance does nothing until Run is called.

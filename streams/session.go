@@ -180,6 +180,7 @@ func (a *App) session(ctx context.Context) error {
 	}
 	a.setState("joining")
 	err = s.loop(work)
+	a.keepLate()
 	if s.inTxn && s.txn != nil {
 		// The work since the last commit is discarded, whether or not the abort reaches the broker.
 		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)

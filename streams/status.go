@@ -17,6 +17,9 @@ type Status struct {
 	Hosts       map[string][]string `json:"hosts,omitempty"`
 	Topology    string              `json:"topology"`
 	Error       string              `json:"error,omitempty"` // set if the instance is unreachable
+	// Late counts the late records of the active tasks, including those of earlier runs. An instance that has
+	// stopped keeps its last count.
+	Late int64 `json:"late,omitempty"`
 }
 
 // TaskStatus is the status of an active task or a standby replica.
@@ -35,6 +38,7 @@ func (a *App) Status() Status {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s := Status{Application: a.plan().App, State: a.state, Tasks: []TaskStatus{}, Hosts: a.hosts, Topology: (&Topology{a.plan()}).String()}
+	s.Late = a.late()
 	for name := range sortedKeys(a.replicas) {
 		r := a.replicas[name]
 		one := TaskStatus{Task: name, Role: "standby", Behind: r.behind.Load()}
@@ -58,6 +62,25 @@ func (a *App) Status() Status {
 		s.Tasks = append(s.Tasks, one)
 	}
 	return s
+}
+
+// late returns Status.Late.
+// REQUIRES: a.mu is held.
+func (a *App) late() (n int64) {
+	for _, t := range a.tasks { //det:ok a sum
+		n += t.stats.Late
+	}
+	if a.state != "running" { // the tasks are not all open
+		return max(n, a.lastLate)
+	}
+	return n
+}
+
+// keepLate remembers the count of the tasks, which the end of a session closes.
+func (a *App) keepLate() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.lastLate = a.late()
 }
 
 // lag returns the number of input records that are not yet committed.

@@ -5,6 +5,9 @@ import "errors"
 // ErrLate is the error of a late record.
 var ErrLate = errors.New("the record is late: its time is behind the grace period")
 
+// lateNote names the count of late records in the metadata of the offsets. Version 0.5.0 ignores it.
+const lateNote = "late:"
+
 // Late counts the current record as late, and passes it to Plan.OnLate.
 func (t *Task) Late() {
 	t.must(t.decideLate(t.failure("late", ErrLate)))

@@ -9,7 +9,7 @@ import (
 // Stats holds the counters of a task since it was opened.
 type Stats struct {
 	Processed int64 // records processed
-	Late      int64 // records that arrived after their windows closed, or are older than a table's history
+	Late      int64 // late records and those from the future; committed like Misplaced
 	Dropped   int64 // records that an operator dropped, such as null keys in an aggregation
 	Failed    int64 // failed records that the handler skipped or sent to the dead-letter topic
 	// Deleted counts the input offsets that were deleted before the task read them.
@@ -140,6 +140,7 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 		}
 		t.inputs = append(t.inputs, in)
 	}
+	t.Stats.Late = t.old[lateNote]
 	if t.old[misplacedClock] > 0 {
 		t.Stats.Misplaced = *t.Clock(misplacedClock)
 	}
@@ -398,6 +399,10 @@ func (t *Task) Offsets() []Offset {
 		if in.rows > 0 {
 			times = maps.Clone(times)
 			times[packNote] = new(int64(in.rows))
+		}
+		if t.Stats.Late > 0 {
+			times = maps.Clone(times)
+			times[lateNote] = &t.Stats.Late
 		}
 		offsets = append(offsets, Offset{in.topic, t.Partition, in.next, metadata(in.time, times, t.notes)})
 	}
