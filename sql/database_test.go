@@ -115,8 +115,17 @@ func TestExpiredTableIsRejected(t *testing.T) {
 	c.deleteBefore("pages", 1)
 	const copied = "CREATE TABLE copied AS SELECT * FROM pages;"
 	s.run(strings.Replace(pages, "PARTITIONS=2", "PARTITIONS=1", 1))
-	s.rejects(copied, "the table PAGES can lack rows", "SET 'moldau.sql.start.streams'='earliest'")
-	s.run("SET 'moldau.sql.start.streams'='earliest';" + copied)
+	s.rejects(copied, "the table PAGES can lack rows", uncheckedTables)
+	const earliest = "SET 'auto.offset.reset'='earliest';"
+	s.rejects(earliest+copied, "the table PAGES can lack rows")
+	for _, query := range []string{
+		"SELECT * FROM pages;", "SELECT COUNT(*) FROM pages;", "SELECT * FROM pages EMIT CHANGES LIMIT 1;",
+		"SELECT page FROM pages EXCEPT SELECT 'c';", earliest + "SELECT * FROM pages;",
+	} {
+		contains(t, s.rows(query), "the table PAGES can lack rows", uncheckedTables)
+	}
+	s.awaitRows(uncheckedTables+"; SELECT * FROM pages;", `["b",2]`)
+	s.run(uncheckedTables + ";" + copied)
 	s.awaitRows("SELECT * FROM copied;", `["b",2]`)
 }
 
@@ -169,4 +178,21 @@ func TestFutureRecordDoesNotReachAnAggregate(t *testing.T) {
 	c.write("visits", "a", `{"page":"p","ms":1000}`)
 	s.awaitResponse("SHOW QUERIES EXTENDED;", `"lateRecords":1`)
 	s.awaitRows("SELECT n, ROWTIME FROM counts;", "[1,1000]")
+}
+
+func TestLateRecordsStayCounted(t *testing.T) {
+	c := newCluster(t)
+	s := c.start()
+	s.run(visits + "CREATE TABLE counts AS SELECT page, COUNT(*) AS n FROM visits GROUP BY page;")
+	c.write("visits", "a", fmt.Sprintf(`{"page":"p","ms":%d}`, time.Now().AddDate(1, 0, 0).UnixMilli()))
+	s.awaitResponse("EXPLAIN CTAS_COUNTS_1;", `"lateRecords":1,`)
+	must(t, s.Stop())
+	s = c.start()
+	s.awaitResponse("EXPLAIN CTAS_COUNTS_1;", `"lateRecords":1,`)
+
+	c.write("visits", "a", "not JSON")
+	s.awaitResponse("EXPLAIN CTAS_COUNTS_1;", `"state":"ERROR"`)
+	s.run("EXPLAIN CTAS_COUNTS_1;", `"lateRecords":1,`)
+	_, metrics := s.get("/metrics")
+	contains(t, metrics, `moldau_sql_query_late_records_total{query="CTAS_COUNTS_1"} 1`+"\n")
 }

@@ -2,6 +2,7 @@ package sql_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -66,4 +67,52 @@ func TestDeclaredSourceRecognizesTheNullKey(t *testing.T) {
 	s.run("CREATE TABLE declared (g STRING PRIMARY KEY, c BIGINT)" + with)
 	s.awaitRows("SELECT c FROM changes WHERE g IS NULL;", "[1]")
 	contains(t, s.rows("SELECT * FROM declared;"), "the key denotes NULL")
+}
+
+func TestInsertDoesNotAlterARow(t *testing.T) {
+	s := newCluster(t).start()
+	for name, x := range map[string]struct{ format, values, object, want string }{
+		"texts":   {"DELIMITED", "('a', '', 1)", `{"k":"a","g":"","n":1}`, "cannot hold the value in the column G"},
+		"numbers": {"PROTOBUF_NOSR", "('a', 'x', NULL)", `{"k":"a","g":"x"}`, "cannot hold NULL in the column N"},
+	} {
+		s.run(fmt.Sprintf("CREATE STREAM %s (k STRING KEY, g STRING, n INT) "+
+			"WITH (KAFKA_TOPIC='%[1]s', VALUE_FORMAT='%s', PARTITIONS=1);", name, x.format))
+		insert := "INSERT INTO " + name + " VALUES " + x.values + ";"
+		s.rejects(insert, x.want, "SET 'moldau.sql.rules'='ksqldb'")
+		body := fmt.Sprintf("{\"target\":%q}\n%s\n", name, x.object)
+		_, text := s.read(s.Client.Post(s.URL+"/inserts-stream", typeDelimited, strings.NewReader(body)))
+		contains(t, text, x.want)
+		s.run("SET 'moldau.sql.rules'='ksqldb';" + insert)
+		s.run("SET 'moldau.sql.strict'='true';" + insert)
+		s.awaitRows("SELECT COUNT(*) FROM "+name+";", "[2]")
+	}
+}
+
+func TestPullQueryOmitsASkippedRow(t *testing.T) {
+	s := startWithNulls(t)
+	s.run("CREATE TABLE latest (k STRING PRIMARY KEY, g STRING, n INT) " +
+		"WITH (KAFKA_TOPIC='items', VALUE_FORMAT='JSON');")
+	cases := []struct{ with, query, want string }{
+		{"VALUE_FORMAT='KAFKA'", "SELECT k, n FROM latest", `["a",1] ["b",3]`},
+		{"VALUE_FORMAT='DELIMITED', DEAD_LETTER_TOPIC='bad'", "SELECT * FROM latest", `["a","x",1] ["c",null,null]`},
+		{"KEY_FORMAT='DELIMITED'", "SELECT g, COUNT(*) AS c FROM latest GROUP BY g", `["x",1] [null,1]`},
+		{"WRAP_SINGLE_VALUE=false", "SELECT k, MAX(n) AS m FROM items GROUP BY k", `["a",1] ["b",3]`},
+	}
+	for i, x := range cases {
+		s.run(fmt.Sprintf("SET 'moldau.sql.bad.records'='skip'; CREATE TABLE t%d WITH (%s) AS %s;", i, x.with, x.query))
+	}
+	for i, x := range cases {
+		s.awaitRows(fmt.Sprintf("SELECT COUNT(*) FROM t%d;", i), "[2]") // reads the topic
+		s.awaitRows(fmt.Sprintf("SELECT * FROM t%d;", i), x.want)
+	}
+}
+
+func TestPullQueryNamesWhyItsTableStopped(t *testing.T) {
+	s := startWithNulls(t)
+	s.run("CREATE TABLE maxima WITH (VALUE_FORMAT='KAFKA')" + itemMaxima)
+	const cause = "its query CTAS_MAXIMA_1 has failed: the query stopped at"
+	await(t, cause, func() (string, bool) {
+		got := s.rows("SET 'moldau.sql.pull.timeout.ms'='1'; SELECT * FROM maxima;")
+		return got, strings.Contains(got, cause) && strings.Contains(got, "cannot hold NULL in the column M")
+	})
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/moldau/moldau/sql/internal/command"
 )
 
+const uncheckedTables = "SET 'moldau.sql.check.tables'='false'"
+
 func TestNewTableDoesNotInheritRows(t *testing.T) {
 	c := newCluster(t)
 	s := c.start()
@@ -21,7 +23,10 @@ func TestNewTableDoesNotInheritRows(t *testing.T) {
 	s.awaitRows("SELECT * FROM copy;", "[50,1]") // the row is in the topic
 	s.run("DROP TABLE copy; DROP TABLE counts;")
 	s.rejects("CREATE"+tens, "would remain as rows of the table", "DELETE TOPIC", "another KAFKA_TOPIC")
-	s.run("SET 'moldau.sql.start.streams'='earliest'; CREATE" + tens + "DROP TABLE counts DELETE TOPIC;")
+	for _, start := range []string{"auto.offset.reset", "moldau.sql.start.streams"} {
+		s.rejects("SET '"+start+"'='earliest'; CREATE"+tens, "would remain as rows of the table", uncheckedTables)
+	}
+	s.run(uncheckedTables + "; CREATE" + tens + "DROP TABLE counts DELETE TOPIC;")
 	s.run("CREATE" + tens + "CREATE TABLE second AS SELECT * FROM counts;")
 	s.awaitRows("SELECT * FROM second;", "[5,1]")
 }

@@ -29,7 +29,7 @@ func sqlChecks() []check {
 		},
 		{
 			id: "query-late", severity: Warning, page: "sql", manual: "run-sql.md#find-out-why-a-query-fails",
-			when: "A query has recently received records after their windows had closed.",
+			when: "A query has recently received late records, or had some when its tasks last started.",
 			remedy: "Correct the producer's clock or delay, or lengthen the grace period. " +
 				"A dead letter topic keeps late records. The command shows the last ones.",
 			metric: "moldau_sql_query_late_records_total",

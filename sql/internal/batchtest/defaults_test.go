@@ -143,7 +143,7 @@ func (d *deployment) runAll(scenarios []*scenario, kind outage) {
 		phase("second restart", (*run).restart)
 	}
 	phase("result", (*run).awaitResult)
-	phase("late records", func(r *run, ctx context.Context) error { return r.checkLate(ctx, kind != twoKills) })
+	phase("late records", (*run).checkLate)
 	phase("final result", (*run).awaitResult)
 	filled := 0
 	for _, r := range runs {
@@ -410,19 +410,15 @@ func (r *run) awaitResult(ctx context.Context) error {
 	})
 }
 
-// checkLate writes the late records, and checks the counter and the dead letters. The counter starts again after a
-// kill, so it has all records from the future only if complete is set.
-func (r *run) checkLate(ctx context.Context, complete bool) error {
+// checkLate writes the late records, and checks the counter and the dead letters.
+func (r *run) checkLate(ctx context.Context) error {
 	err := r.produce(ctx, r.late)
 	if err != nil {
 		return err
 	}
-	least, most := int64(len(r.late)), int64(len(r.late)+r.futures)
-	if complete {
-		least = most
-	}
+	want := int64(len(r.late) + r.futures)
 	return r.await(ctx, func(s status) error {
-		counted := wait.Expect(least <= s.Late && s.Late <= most, "%d records are late, want %d", s.Late, most)
+		counted := wait.Expect(s.Late == want, "%d records are late, want %d", s.Late, want)
 		return cmp.Or(counted, r.committed(ctx), r.checkDeadLetters(ctx))
 	})
 }

@@ -184,6 +184,9 @@ func (s *step) write(b *strings.Builder, groupPrefix string) {
 	case (derived || inserts) && s.stateful():
 		b.WriteString("-- This query rebuilds its state from the start of its sources, and writes its results again.\n")
 		settings[setting.OffsetReset] = "earliest"
+		if derived && as.Kind == ast.TableKind { // the same query has written the rows of its topic
+			settings[setting.CheckTables] = "false"
+		}
 	case derived || inserts:
 		b.WriteString("-- This query continues where ksqlDB stopped.\n")
 		settings[setting.StartGroup] = groupPrefix + "query_" + s.query

@@ -263,7 +263,8 @@ func explanation(q entity.Query) []Part {
 		parts = append(parts, queries([]entity.Query{q})...)
 	}
 	if q.Stats.Since > 0 {
-		parts = append(parts, text("This server has counted since %s.", time.UnixMilli(q.Stats.Since).UTC().Format(time.RFC3339))...)
+		since := time.UnixMilli(q.Stats.Since).UTC().Format(time.RFC3339)
+		parts = append(parts, text("This server has counted since %s. Late records include earlier runs.", since)...)
 	}
 	if len(q.Errors) == 0 {
 		return parts

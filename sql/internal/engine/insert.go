@@ -49,7 +49,7 @@ func (s *Session) insertValues(ctx context.Context, stmt *ast.InsertValues) erro
 	}
 	key, value, err := exec.EncodeRow(r, exec.Env{Registry: format.Remote(e.life, e.schemas)})
 	if err != nil {
-		return sqlerr.At(stmt, err)
+		return encodingError(stmt, err)
 	}
 	produce := func() error {
 		record := &kgo.Record{Topic: r.Source.Topic, Key: key, Value: value}
@@ -69,6 +69,15 @@ func (s *Session) insertValues(ctx context.Context, stmt *ast.InsertValues) erro
 		err = produce()
 	}
 	return violation.Explain(ctx, e.callerClient(ctx), r.Source.Topic, err)
+}
+
+// encodingError returns the error for a row that cannot be encoded.
+func encodingError(at ast.Node, err error) error {
+	if !errors.Is(err, format.ErrAltered) {
+		return sqlerr.At(at, err)
+	}
+	return sqlerr.New(sqlerr.InsertSchema, at, "%v", err).
+		Suggest("to write that record anyway, SET '%s'='%s'", setting.Rules, setting.KsqlDBRules)
 }
 
 // produce writes a record as the caller.
@@ -131,8 +140,11 @@ func (s *Session) Inserter(ctx context.Context, target string) (in *Inserter, er
 	var errs [3]error
 	exact := s.settings().Bool(setting.ExactIntegers) && !s.settings().Bool(setting.Strict)
 	in.decoder, errs[0] = format.Target{Spec: format.Spec{Name: format.JSON}, Columns: in.columns, ExactIntegers: exact}.NewDecoder(nil)
-	in.key, errs[1] = in.source.KeyTarget(registry).NewEncoder()
-	in.value, errs[2] = in.source.ValueTarget(registry).NewEncoder()
+	key, value := in.source.KeyTarget(registry), in.source.ValueTarget(registry)
+	key.ReadsBack = s.settings().Standard()
+	value.ReadsBack = key.ReadsBack
+	in.key, errs[1] = key.NewEncoder()
+	in.value, errs[2] = value.NewEncoder()
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, err
 	}
@@ -169,11 +181,11 @@ func (in *Inserter) Insert(object []byte, done func(error)) error {
 	}
 	if in.keys > 0 {
 		if record.Key, err = in.key.Append([]byte{}, r[:in.keys]); err != nil {
-			return sqlerr.At(ast.Pos{}, err)
+			return encodingError(ast.Pos{}, err)
 		}
 	}
 	if record.Value, err = in.value.Append([]byte{}, r[in.keys:len(r)-1]); err != nil {
-		return sqlerr.At(ast.Pos{}, err)
+		return encodingError(ast.Pos{}, err)
 	}
 	in.e.produce(in.ctx, record, func(err error) {
 		if errors.Is(err, kerr.InvalidRecord) && !in.explained.Swap(true) {

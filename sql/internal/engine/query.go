@@ -77,9 +77,10 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	}
 	e := s.e
 	q := &Query{e: e, text: stmt.Text, settings: s.settings(), overrides: setting.Values{}.With(s.overrides)}
-	delete(q.overrides, setting.BadRecords) // no lookup depends on these three, which version 0.5.0 would reject
+	delete(q.overrides, setting.BadRecords) // no lookup depends on these, which version 0.5.0 would reject
 	delete(q.overrides, setting.JoinGrace)
 	delete(q.overrides, setting.StreamStart)
+	delete(q.overrides, setting.CheckTables)
 	delete(q.overrides, setting.Rules)
 	if q.settings.Standard() { // see ServePull
 		q.overrides[setting.Rules] = setting.StandardRules
@@ -221,6 +222,12 @@ func (l *limiter) Row(r row.Row, tombstone bool) error {
 // stream runs a query that reads topics.
 func (q *Query) stream(ctx context.Context, sink Sink) error {
 	e := q.e
+	if !q.scalable { // such a query reads only new records
+		err := e.checkTables(ctx, q.plan, q.settings)
+		if err != nil {
+			return err
+		}
+	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	env := exec.Env{App: "transient", Registry: format.Remote(e.life, e.schemas), Rules: rulesOf(command.NewestRules, q.settings), OnProblem: func(p exec.Problem) {

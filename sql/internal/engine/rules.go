@@ -128,9 +128,13 @@ func (r *runner) withRepair(err error) error {
 	if !errors.Is(err, streams.ErrPartitions) || q == nil {
 		return err
 	}
-	script := r.setStatements(setting.Values{
+	changes := setting.Values{
 		setting.Repartition: "true", setting.OffsetReset: "earliest", setting.Rules: rulesName(r.settings),
-	})
+	}
+	if r.plan.Sink != nil && r.plan.Sink.Kind == catalog.Table { // the same query has written the rows of its topic
+		changes[setting.CheckTables] = "false"
+	}
+	script := r.setStatements(changes)
 	stop, start := "TERMINATE "+ast.QuoteName(q.ID)+";", strings.TrimSuffix(strings.TrimSpace(q.Statement), ";")+";"
 	switch q.Kind {
 	case catalog.SourceTable:

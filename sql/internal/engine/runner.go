@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,8 @@ const (
 	stableUptime = time.Minute
 )
 
+var errRunEnded = errors.New("the query ended without an error")
+
 // runner runs one version of a persistent query on this server, and restarts it after a failure.
 type runner struct {
 	e *Engine
@@ -53,8 +56,8 @@ type runner struct {
 
 	mu     sync.Mutex
 	live   *streams.App // nil while the query waits for a restart
-	failed bool
-	began  clock.Mono // when live was started
+	failed error        // the last failure, until the query has recovered
+	began  clock.Mono   // when live was started
 	paused bool
 	errors []entity.QueryError
 	stats  entity.Stats // the counters of earlier runs, and the problems and failures
@@ -169,7 +172,7 @@ func (r *runner) run(ctx context.Context) {
 		r.record("SYSTEM", fmt.Sprint(err), &r.stats.Failures, 1)
 		_, stats, _ := r.status()
 		r.mu.Lock()
-		r.live, r.failed, r.stats.Processed, r.stats.Late = nil, true, stats.Processed, stats.Late
+		r.live, r.failed, r.stats.Processed, r.stats.Late = nil, cmp.Or(err, errRunEnded), stats.Processed, stats.Late
 		r.mu.Unlock()
 		r.e.host.Clock.Sleep(backoff, ctx.Done())
 	}
@@ -341,15 +344,19 @@ func (r *runner) status() (state string, stats entity.Stats, instance streams.St
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	stats = r.stats
+	stats.Late = instance.Late
 	for _, t := range instance.Tasks {
-		stats.Processed, stats.Late, stats.Lag = stats.Processed+t.Stats.Processed, stats.Late+t.Stats.Late, stats.Lag+t.Lag
+		stats.Processed, stats.Lag = stats.Processed+t.Stats.Processed, stats.Lag+t.Lag
 		stats.Misplaced += t.Stats.Misplaced
 	}
-	if r.failed && app == r.live && recovered(instance, r.e.url, now.Sub(r.began)) {
-		r.failed = false
+	if r.failed != nil { // the next instance may not have its tasks yet
+		stats.Late = max(stats.Late, r.stats.Late)
+	}
+	if r.failed != nil && app == r.live && recovered(instance, r.e.url, now.Sub(r.began)) {
+		r.failed = nil
 	}
 	switch {
-	case r.failed:
+	case r.failed != nil:
 		return "ERROR", stats, instance
 	case r.paused:
 		return "PAUSED", stats, instance
@@ -375,6 +382,12 @@ func recovered(instance streams.Status, url string, uptime time.Duration) bool {
 		return len(instance.Hosts[url]) == 0
 	}
 	return instance.State == "running" && (committed && !waiting || uptime > stableUptime)
+}
+
+func (r *runner) failure() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.failed
 }
 
 func (r *runner) recentErrors() []entity.QueryError {

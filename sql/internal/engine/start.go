@@ -20,60 +20,79 @@ func streamStart(settings setting.Values) string {
 	return cmp.Or(settings[setting.StreamStart], settings[setting.OffsetReset])
 }
 
+// skipsTables reports whether the settings make a new query start its tables at their end.
+func skipsTables(settings setting.Values) bool {
+	return settings[setting.StreamStart] == "" && strings.EqualFold(settings[setting.OffsetReset], "latest")
+}
+
 // startsLatest returns a function that reports whether a new query skips the existing records of a topic.
 // skipsStreams applies unless a setting states the start.
 func startsLatest(settings setting.Values, t *exec.Topology, skipsStreams bool) func(topic string) bool {
-	skipsTables := settings[setting.StreamStart] == "" && strings.EqualFold(settings[setting.OffsetReset], "latest")
 	if start := streamStart(settings); start != "" {
 		skipsStreams = strings.EqualFold(start, "latest")
 	}
 	return func(topic string) bool {
 		if slices.Contains(t.Earliest, topic) {
-			return skipsTables
+			return skipsTables(settings)
 		}
 		return skipsStreams
 	}
 }
 
-// checkStart rejects a new query that could repeat the records in its topic, unless the settings state its start.
-// Consumers would act on each record of a stream again, and a table would keep the rows of an earlier query.
-// Records that retention has deleted count too.
+// checkStart rejects a new persistent query whose results the earlier records of its topics would make wrong.
+// A query that starts at the offsets of a group continues an earlier one.
 func (e *Engine) checkStart(ctx context.Context, c change, settings setting.Values) error {
 	q := c.Query
-	if q.Strict || streamStart(settings) != "" || settings[setting.StartGroup] != "" {
+	if q.Strict || settings[setting.StartGroup] != "" {
 		return nil
 	}
-	err := e.checkTables(ctx, c)
-	if err != nil {
+	err := e.checkTables(ctx, q, settings)
+	if err != nil || q.Sink == nil || c.CreateTopic != nil {
 		return err
 	}
-	if q.Sink == nil || c.CreateTopic != nil {
+	rejection := rejectionOfUsedTopic(q.Sink, settings)
+	if rejection == nil {
 		return nil
 	}
 	ends, err := e.endOffsets(ctx, []string{q.Sink.Topic})
-	if err != nil || slices.Max(ends[q.Sink.Topic]) == 0 {
+	if err != nil || slices.Max(ends[q.Sink.Topic]) == 0 { // records that retention has deleted count too
 		return err
 	}
-	if q.Sink.Kind == catalog.Table {
+	return rejection
+}
+
+// rejectionOfUsedTopic returns the error for a sink whose topic has records, or nil if the settings accept that.
+// Consumers would act on each record of a stream again. A table would keep the rows of an earlier query, wherever
+// the new one starts.
+func rejectionOfUsedTopic(sink *catalog.Source, settings setting.Values) error {
+	switch {
+	case sink.Kind == catalog.Table && settings.Bool(setting.CheckTables):
 		const (
 			problem = "the topic %s already has records, which would remain as rows of the table"
 			remedy  = "delete the topic, as DROP TABLE … DELETE TOPIC does, or choose another KAFKA_TOPIC; " +
-				"to keep those rows, SET '%s'='earliest'"
+				"to keep those rows, SET '%s'='false'"
 		)
-		return sqlerr.New(sqlerr.Property, nil, problem, q.Sink.Topic).Suggest(remedy, setting.StreamStart)
+		return sqlerr.New(sqlerr.Property, nil, problem, sink.Topic).Suggest(remedy, setting.CheckTables)
+	case sink.Kind == catalog.Stream && streamStart(settings) == "":
+		const (
+			problem = "the topic %s already has records, which a query that starts at the first record could repeat"
+			remedy  = "SET '%[1]s'='latest' to process only new records, or SET '%[1]s'='earliest' to process all"
+		)
+		return sqlerr.New(sqlerr.Property, nil, problem, sink.Topic).Suggest(remedy, setting.StreamStart)
 	}
-	const (
-		problem = "the topic %s already has records, which a query that starts at the first record could repeat"
-		remedy  = "SET '%[1]s'='latest' to process only new records, or SET '%[1]s'='earliest' to process all"
-	)
-	return sqlerr.New(sqlerr.Property, nil, problem, q.Sink.Topic).Suggest(remedy, setting.StreamStart)
+	return nil
 }
 
-// checkTables rejects a new query if retention has deleted records of a table, which would then lack their rows.
-func (e *Engine) checkTables(ctx context.Context, c change) error {
+// checkTables rejects a query that reads the topic of a table from its start, if retention has deleted records
+// of that topic. The rows of a windowed table expire by definition.
+func (e *Engine) checkTables(ctx context.Context, q *plan.Query, settings setting.Values) error {
+	canSkip := q.Sink != nil || q.Mode == plan.Push
+	if q.Strict || !settings.Bool(setting.CheckTables) || (canSkip && skipsTables(settings)) {
+		return nil
+	}
 	admin := kadm.NewClient(e.client)
-	for _, s := range c.Query.Sources {
-		if s.Kind != catalog.Table || (c.CreateTopic != nil && c.CreateTopic.Name == s.Topic) {
+	for _, s := range q.Sources {
+		if s.Kind != catalog.Table || s.Windowed() || !q.FoundTopic(s) {
 			continue
 		}
 		starts, _ := admin.ListStartOffsets(ctx, s.Topic) // the query reports a topic that it cannot read
@@ -85,9 +104,9 @@ func (e *Engine) checkTables(ctx context.Context, c change) error {
 		const (
 			problem = "the first records of the topic %s were deleted, so the table %s can lack rows"
 			remedy  = "set cleanup.policy=compact for the topic and write all rows again, " +
-				"or SET '%s'='earliest' to use the remaining rows"
+				"or SET '%s'='false' to use the remaining rows"
 		)
-		return sqlerr.New(sqlerr.Topic, nil, problem, s.Topic, s.Name).Suggest(remedy, setting.StreamStart)
+		return sqlerr.New(sqlerr.Topic, nil, problem, s.Topic, s.Name).Suggest(remedy, setting.CheckTables)
 	}
 	return nil
 }

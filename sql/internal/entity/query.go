@@ -62,7 +62,8 @@ type Stats struct {
 	Lag       int64 `json:"lag"`              // input records that are not yet committed
 	// Misplaced counts the input records that are not in the partitions of their keys.
 	Misplaced int64 `json:"misplacedRecords"`
-	// Since is when the server started the query and these counters, in milliseconds since 1970.
+	// Since is when the server started the query and these counters, in milliseconds since 1970. Late and
+	// Misplaced cover the whole life of the server's tasks.
 	Since int64 `json:"countedSince"`
 }
 

@@ -120,7 +120,7 @@ func asScanned(sink *plan.Sink, q *plan.Query, env Env) (func(r row.Row, time in
 	}
 	out := make(row.Row, len(prefix)+plan.PseudoColumns+len(sink.Value))
 	spec, columns := sink.Source.Value, sink.Source.Schema.With(types.RoleValue)
-	dropsNull, fits := sink.Source.KeyTarget(nil).HasBareNull(), schemaCheck(sink, env)
+	dropsNull, fits := sink.Source.KeyTarget(nil).HasBareNull(), schemaCheck(sink, env, q.FollowsDatabase())
 	timeOf, err := timestampOf(q, sink.Source.TimestampColumn, sink.TimestampFormat)
 	return func(r row.Row, time int64) (_ row.Row, err error) {
 		gather(out, r, prefix)

@@ -27,10 +27,8 @@ type Writer struct {
 	buffer     []byte
 }
 
-// NewWriter returns a Writer for a source. It writes with the latest registered schemas if they can
-// hold the columns, so that its keys have the same bytes as the keys of other producers.
-func NewWriter(s *catalog.Source, env Env) (*Writer, error) { return newWriter(s, env, true, false) }
-
+// newWriter returns a Writer for a source. If shared is set, it writes with the latest registered schemas if they
+// can hold the columns, so that its keys have the same bytes as the keys of other producers.
 func newWriter(s *catalog.Source, env Env, shared, readsBack bool) (*Writer, error) {
 	key, value := s.KeyTarget(env.Registry), s.ValueTarget(env.Registry)
 	key.PreferLatest, value.PreferLatest = shared, shared
@@ -70,7 +68,7 @@ func (w *Writer) encode(e format.Encoder, part string, r row.Row) ([]byte, error
 
 // EncodeRow returns the key and the value of the record for one row.
 func EncodeRow(r *plan.Row, env Env) (key, value []byte, err error) {
-	w, err := NewWriter(r.Source, env)
+	w, err := newWriter(r.Source, env, true, r.Standard)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -104,7 +102,7 @@ func (b *builder) sink(n *plan.Sink) {
 	})
 	keys, values := make(row.Row, len(n.Key)), make(row.Row, len(n.Value))
 	needsKey := n.Source.Kind == catalog.Table && len(n.Key) > 0
-	fits, deletes := schemaCheck(n, b.env), followsTable(n.Input) && !b.q.StopsOnBadRecords()
+	fits, deletes := schemaCheck(n, b.env, false), followsTable(n.Input) && !b.q.StopsOnBadRecords()
 	streams.Transform(s, func(task streams.Task, emit func(streams.Item[[]byte, []byte])) func(item) {
 		return func(it item) {
 			var key, value []byte
@@ -159,9 +157,12 @@ func followsTable(n plan.Node) bool {
 	return n.Out().Table
 }
 
-// schemaCheck returns a function that reports whether the schemas of a sink can hold a row of its input.
-func schemaCheck(n *plan.Sink, env Env) func(row.Row) (bool, error) {
-	key, value := n.Source.KeyTarget(env.Registry).NewCheck(), n.Source.ValueTarget(env.Registry).NewCheck()
+// schemaCheck returns a function that reports whether the schemas of a sink can hold a row of its input. With
+// readsBack, the formats must also not alter the row.
+func schemaCheck(n *plan.Sink, env Env, readsBack bool) func(row.Row) (bool, error) {
+	keyTarget, valueTarget := n.Source.KeyTarget(env.Registry), n.Source.ValueTarget(env.Registry)
+	keyTarget.ReadsBack, valueTarget.ReadsBack = readsBack, readsBack
+	key, value := keyTarget.NewCheck(), valueTarget.NewCheck()
 	keys, values := make(row.Row, len(n.Key)), make(row.Row, len(n.Value))
 	return func(r row.Row) (ok bool, err error) {
 		if ok = true; key != nil {

@@ -41,6 +41,11 @@ func (t Target) NewEncoder() (Encoder, error) {
 	if err != nil {
 		return e, err
 	}
+	return t.wrap(e)
+}
+
+// wrap applies NullKey and ReadsBack to the encoder of a format.
+func (t Target) wrap(e Encoder) (Encoder, error) {
 	if t.NullKey {
 		e = nullKeyEncoder{e, t.nullKey()}
 	}

@@ -70,6 +70,45 @@ func (e *readBackEncoder) Append(dst []byte, r row.Row) ([]byte, error) {
 	return out, nil
 }
 
+// newReadBackCheck is NewCheck for a target that can alter a row.
+func (t Target) newReadBackCheck() func(row.Row) (bool, error) {
+	var e Encoder
+	var buffer []byte
+	return func(r row.Row) (_ bool, err error) {
+		if e == nil {
+			e, err = t.newCheckEncoder()
+			if err != nil {
+				return false, err
+			}
+		}
+		buffer, err = e.Append(notNil(buffer[:0]), r)
+		if errors.Is(err, ErrUnavailable) {
+			return false, err
+		}
+		return err == nil, nil
+	}
+}
+
+// newCheckEncoder returns an encoder that rejects the same rows as NewEncoder's, but registers no schema.
+func (t Target) newCheckEncoder() (Encoder, error) {
+	if t.Spec.Name == Protobuf && t.Spec.SchemaID == 0 { // the generated schema is the same
+		t.Spec.Name = ProtobufNoSR
+	}
+	if !t.Spec.Name.UsesRegistry() {
+		return t.NewEncoder()
+	}
+	s, err := t.ownSchema()
+	if err != nil {
+		return nil, err
+	}
+	e := &encoder{target: t}
+	err = e.compile(s)
+	if err != nil {
+		return nil, err
+	}
+	return t.wrap(e)
+}
+
 // part returns the prefix of the target's properties.
 func (t Target) part() string {
 	if t.Key {

@@ -45,13 +45,22 @@ func TestReadBackRejectsOnlyAlteredValues(t *testing.T) {
 		{optional, types.Array(types.Int), row.Null, true},
 	} {
 		columns := []types.Column{{Name: "V", Type: x.t}, {Name: "N", Type: types.Int}}
-		e, err := Target{Spec: x.spec, Columns: columns, ReadsBack: true}.NewEncoder()
+		target := Target{Spec: x.spec, Columns: columns, ReadsBack: true}
+		e, err := target.NewEncoder()
 		if err != nil {
 			t.Fatal(err)
 		}
 		_, err = e.Append(nil, row.Row{x.v, row.Int(1)})
 		if (err != nil) != x.altered || errors.Is(err, ErrAltered) != x.altered {
 			t.Errorf("case %d: got %v", i, err)
+		}
+		if x.spec.Name == ProtobufNoSR { // the check must not call the registry
+			target.Spec.Name = Protobuf
+			target.Registry = struct{ Registry }{}
+		}
+		fits, err := target.NewCheck()(row.Row{x.v, row.Int(1)})
+		if err != nil || fits == x.altered {
+			t.Errorf("case %d: the check returned %t, %v", i, fits, err)
 		}
 	}
 }

@@ -285,8 +285,12 @@ func (t Target) newEncoder() (Encoder, error) {
 
 // NewCheck returns a function that reports whether the schema of a query's results can hold a row. The
 // function registers nothing, and fails only if it cannot obtain the schema. NewCheck returns nil if the
-// schema holds every row.
+// schema holds every row. With ReadsBack, it also reports the rows that the format would alter.
 func (t Target) NewCheck() func(row.Row) (bool, error) {
+	canAlter := len(t.Columns) > 0 && (t.mayAlter() || t.HasBareNull())
+	if t.ReadsBack && canAlter && t.check() == nil {
+		return t.newReadBackCheck()
+	}
 	repeated := t.Spec.Name.isProtobuf() && slices.ContainsFunc(t.Columns, func(c types.Column) bool { return c.Type.Contains(types.KindArray) })
 	if t.Spec.SchemaID == 0 && !repeated || t.check() != nil {
 		return nil

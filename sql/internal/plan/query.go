@@ -86,6 +86,9 @@ type Query struct {
 // FollowsDatabase reports whether all standard rules apply. A query from before Revision06 has only some of them.
 func (q *Query) FollowsDatabase() bool { return q.Standard && q.Revision >= Revision06 }
 
+// FoundTopic reports whether the topic of a source existed when the query was planned.
+func (q *Query) FoundTopic(s *catalog.Source) bool { return q.topics[s.Topic].Exists }
+
 // Of returns the plan of a persistent query.
 func Of(q *catalog.Query) *Query { return q.Plan.(*Query) }
 

@@ -17,6 +17,7 @@ type Row struct {
 	Key, Value row.Row
 	Time       int64 // the value of ROWTIME, if HasTime is set
 	HasTime    bool
+	Standard   bool // the standard rules apply, so the format must not alter the row
 }
 
 // Values evaluates INSERT INTO … VALUES.
@@ -28,7 +29,7 @@ func Values(env Env, stmt *ast.InsertValues) (_ *Row, err error) {
 		rejectf(sqlerr.Window, stmt.Target, "values cannot be inserted into the windowed %s %s", lower(s.Kind), s.Name)
 	}
 	keys, values := s.Schema.With(types.RoleKey), s.Schema.With(types.RoleValue)
-	out := &Row{Source: s, Key: make(row.Row, len(keys)), Value: make(row.Row, len(values))}
+	out := &Row{Source: s, Key: make(row.Row, len(keys)), Value: make(row.Row, len(values)), Standard: p.standard}
 	names := insertedColumns(stmt, s)
 	for i, name := range names {
 		evaluate := func(t *types.Type) row.Value { return p.value(stmt.Values[i], t) }

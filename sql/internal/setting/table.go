@@ -13,6 +13,7 @@ const (
 	Strict         = "moldau.sql.strict"
 	StartGroup     = "moldau.sql.start.group"
 	StreamStart    = "moldau.sql.start.streams"
+	CheckTables    = "moldau.sql.check.tables"
 	BadRecords     = "moldau.sql.bad.records"
 	PartitionIdle  = "moldau.sql.partition.idle.ms"
 	JoinGrace      = "moldau.sql.join.grace.ms"
@@ -98,6 +99,8 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 		{Name: StreamStart, OneOf: []string{"", "earliest", "latest"},
 			Doc: "Where a new query starts to read its streams: earliest or latest. " +
 				"It then reads tables from their start. It takes precedence over auto.offset.reset."},
+		on(CheckTables, "Whether a new query is rejected if it reads a table whose first records were deleted, "+
+			"or if it writes a table into a topic whose records would remain as rows."),
 		{Name: BadRecords, OneOf: []string{"", Stop, Skip},
 			Doc: "What a query without a dead letter topic does at a record that it cannot decode, evaluate or " +
 				"write: stop or skip. The default is stop, except in strict mode."},
