@@ -61,6 +61,9 @@ func requiredACLs(set *service.Settings) (rules []acl.Rule) {
 	for _, op := range []acl.Operation{acl.Read, acl.Write, acl.DescribeConfigs} {
 		rules = append(rules, service.Right(op, acl.Topic, "*"))
 	}
+	for _, op := range []acl.Operation{acl.Describe, acl.DescribeConfigs} { // show the access of the queries' owners
+		rules = append(rules, service.Right(op, acl.Cluster, acl.ClusterName))
+	}
 	return rules
 }
 

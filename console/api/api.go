@@ -180,6 +180,7 @@ func (a *API) routes() {
 	a.change("POST /access/preset", "granted access to", grantPreset)
 	a.change("DELETE /access", "deleted an ACL of", removeRule)
 	a.read("/users/access", userAccess)
+	a.read("/users/queries", userQueries)
 	a.change("POST /users", "set the password of", setUser)
 	a.change("DELETE /users", "removed user", removeUser)
 	a.change("POST /quotas", "changed the quota of", setQuota)

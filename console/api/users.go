@@ -1,12 +1,15 @@
 package api
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/httpclient/sqlclient"
 	"github.com/moldau/moldau/internal/security/rulecheck"
 )
 
@@ -25,6 +28,22 @@ func userAccess(r *request) (any, error) {
 		"access": orEmpty(access.Lines()), "removable": orEmpty(access.Removable()), "lastAdministrator": isLast,
 		"invalidName": errorText(rulecheck.UserName(name)),
 	}, err
+}
+
+// userQueries returns the persistent queries that pause if a user is deleted.
+func userQueries(r *request) (any, error) {
+	var catalog sqlclient.Catalog
+	if r.cluster.SQL != nil {
+		body, err := r.callSQL(http.MethodGet, sqlclient.CatalogPath, nil)
+		if err != nil {
+			return nil, err
+		}
+		defer body.Close()
+		if err := json.NewDecoder(body).Decode(&catalog); err != nil {
+			return nil, fmt.Errorf("cannot decode the response of the SQL server: %w", err)
+		}
+	}
+	return orEmpty(catalog.OwnedBy(r.URL.Query().Get("name"))), nil
 }
 
 func setUser(r *request) (any, error) {

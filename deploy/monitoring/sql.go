@@ -8,6 +8,12 @@ func sqlAlerts() []alert {
 			"A persistent query has failed on at least one server, and its restarts fail too.",
 			"Run `EXPLAIN` with the query's ID to see its errors, and fix the cause. The query then resumes at its last commit.",
 			`moldau_sql_query_failed{` + query + `}`, query},
+		{"MoldauSQLQueryOwnerDenied", `max by (query) (moldau_sql_query_owner_denied) > 0`, "2m", "critical",
+			"SQL query {{ $labels.query }} is paused for its owner",
+			"The owner of a persistent query has lost access to one of its topics, or has been removed.",
+			"Run `EXPLAIN` with the query's ID to see the cause. " +
+				"Then change the owner with `ALTER QUERY`, restore the access, or terminate the query.",
+			`moldau_sql_query_owner_denied{` + query + `}`, query},
 		{"MoldauSQLQueryRetrying", `sum by (query) (increase(moldau_sql_query_failures_total[5m])) > 3`, "5m", "warning", "SQL query {{ $labels.query }} keeps retrying",
 			"A persistent query repeatedly restarts or retries, for example because a topic or the schema registry is unavailable.",
 			"Run `EXPLAIN` with the query's ID to see its errors.",

@@ -198,16 +198,21 @@ func deobfuscate(text string) string {
 
 // admits reports whether a user has this password and a required role.
 func (p *passwordFile) admits(user, password string) bool {
-	if p.due() {
-		if err := p.load(); err != nil {
-			p.host.Logger.Error("cannot read the password file; all callers are rejected", "error", err)
-		}
-	}
-	stored, known := (*p.users.Load())[user]
+	stored, known := p.current()[user]
 	if stored.ofMD5 {
 		sum := md5.Sum([]byte(password))
 		password = hex.EncodeToString(sum[:])
 	}
 	digest := sha256.Sum256([]byte(password))
 	return subtle.ConstantTimeCompare(digest[:], stored.digest[:]) == 1 && known
+}
+
+// current returns the users, and reads the file again if that is due.
+func (p *passwordFile) current() map[string]storedPassword {
+	if p.due() {
+		if err := p.load(); err != nil {
+			p.host.Logger.Error("cannot read the password file; all callers are rejected", "error", err)
+		}
+	}
+	return *p.users.Load()
 }

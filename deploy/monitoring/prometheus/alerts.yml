@@ -490,6 +490,14 @@ groups:
         annotations:
           summary: "SQL query {{ $labels.query }} has failed"
           description: "A persistent query has failed on at least one server, and its restarts fail too. Run `EXPLAIN` with the query's ID to see its errors, and fix the cause. The query then resumes at its last commit."
+      - alert: MoldauSQLQueryOwnerDenied
+        expr: max by (query) (moldau_sql_query_owner_denied) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "SQL query {{ $labels.query }} is paused for its owner"
+          description: "The owner of a persistent query has lost access to one of its topics, or has been removed. Run `EXPLAIN` with the query's ID to see the cause. Then change the owner with `ALTER QUERY`, restore the access, or terminate the query."
       - alert: MoldauSQLQueryRetrying
         expr: sum by (query) (increase(moldau_sql_query_failures_total[5m])) > 3
         for: 5m

@@ -983,6 +983,22 @@ tests:
               description: "A persistent query has failed on at least one server, and its restarts fail too. Run `EXPLAIN` with the query's ID to see its errors, and fix the cause. The query then resumes at its last commit."
   - interval: 30s
     input_series:
+      - series: "moldau_sql_query_owner_denied{query=\"q\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauSQLQueryOwnerDenied
+      - eval_time: 20m
+        alertname: MoldauSQLQueryOwnerDenied
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              query: "q"
+            exp_annotations:
+              summary: "SQL query q is paused for its owner"
+              description: "The owner of a persistent query has lost access to one of its topics, or has been removed. Run `EXPLAIN` with the query's ID to see the cause. Then change the owner with `ALTER QUERY`, restore the access, or terminate the query."
+  - interval: 30s
+    input_series:
       - series: "moldau_sql_query_failures_total{query=\"q\"}"
         values: "0+1x60"
     alert_rule_test:

@@ -124,11 +124,11 @@ func (c *Client) deleteACLs(ctx context.Context, rules []acl.Rule) (deleted int,
 	return deleted, nil
 }
 
-// authorizer returns an authorizer that makes the same decisions as the cluster.
+// Authorizer returns an authorizer that makes the same decisions as the cluster.
 // It combines the ACLs with one broker's super.users and
 // allow.everyone.if.no.acl.found. If the caller may not describe broker configs,
 // the authorizer has no super users.
-func (c *Client) authorizer(ctx context.Context, rules []acl.Rule) (*acl.Authorizer, error) {
+func (c *Client) Authorizer(ctx context.Context, rules []acl.Rule) (*acl.Authorizer, error) {
 	authorizer := &acl.Authorizer{Rules: acl.Compile(rules)}
 	brokers, err := c.BrokerIDs(ctx)
 	if err != nil {

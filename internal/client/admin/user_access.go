@@ -67,7 +67,7 @@ func (c *Client) AccessOf(ctx context.Context, name string) (access UserAccess, 
 			access.Grants = slices.DeleteFunc(access.Grants, isImplied)
 		}
 	}
-	authorizer, err := c.authorizer(ctx, nil)
+	authorizer, err := c.Authorizer(ctx, nil)
 	if err != nil {
 		return access, err
 	}
@@ -131,7 +131,7 @@ func (c *Client) IsLastAdministrator(ctx context.Context, name, caller string) (
 	if err != nil {
 		return false, err
 	}
-	authorizer, err := c.authorizer(ctx, rules)
+	authorizer, err := c.Authorizer(ctx, rules)
 	if err != nil {
 		return false, err
 	}

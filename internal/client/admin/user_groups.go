@@ -77,7 +77,7 @@ func (c *Client) CheckAccess(ctx context.Context, who acl.Caller, op acl.Operati
 	if err != nil {
 		return AccessCheck{}, err
 	}
-	authorizer, err := c.authorizer(ctx, rules)
+	authorizer, err := c.Authorizer(ctx, rules)
 	if err != nil {
 		return AccessCheck{}, err
 	}

@@ -14,6 +14,22 @@ func sqlChecks() []check {
 			each:   onQuery("Query %s has failed."),
 		},
 		{
+			id: "query-owner-denied", severity: Broken, alerts: "MoldauSQLQueryOwnerDenied", page: "sql",
+			manual: "run-sql.md#owners-of-queries",
+			when:   "A persistent query is paused, because its owner has lost access or has been removed.",
+			remedy: "Give the query to another user, restore the access, or terminate the query. " +
+				"The command shows the cause.",
+			metric: "moldau_sql_query_owner_denied",
+			each:   onQuery("Query %s is paused, because its owner has no access."),
+		},
+		{
+			id: "query-unowned", severity: Broken, page: "sql", manual: "run-sql.md#owners-of-queries",
+			when:   "A server authenticates its callers, but a persistent query has no owner.",
+			remedy: "Give the query an owner. The command shows the statement.",
+			metric: "moldau_sql_query_unowned",
+			each:   onQuery("Query %s has no owner, so it continues after its creator has lost access."),
+		},
+		{
 			id: "query-retrying", severity: Warning, alerts: "MoldauSQLQueryRetrying", page: "sql", manual: "run-sql.md#find-out-why-a-query-fails",
 			when:   "A query has recently restarted or retried.",
 			remedy: "Fix the errors that the command shows. The query then continues.",

@@ -301,6 +301,10 @@ func (p *printer) command(s Statement) {
 		p.putIf(s.All, "ALL")
 		p.putIf(!s.All, QuoteName(s.QueryID))
 		p.properties(s.With)
+	case *Reassign:
+		p.putIf(s.QueryID == "", "REASSIGN OWNED BY "+QuoteString(s.From))
+		p.putIf(s.QueryID != "", "ALTER QUERY "+QuoteName(s.QueryID)+" OWNER")
+		p.put(" TO ", QuoteString(s.To))
 	case *Set:
 		p.put("SET ", QuoteString(s.Name), "=", QuoteString(s.Value))
 	case *Unset:

@@ -241,6 +241,13 @@ type ControlQuery struct {
 	With    []Property // only for Resume
 }
 
+// Reassign is ALTER QUERY id OWNER TO user or, without a QueryID, REASSIGN OWNED BY user TO user.
+type Reassign struct {
+	Pos
+	QueryID  string
+	From, To string // an empty From selects the queries without an owner
+}
+
 // Set is SET 'name' = 'value'.
 type Set struct {
 	Pos
@@ -331,6 +338,7 @@ func (*Show) statement()            {}
 func (*Describe) statement()        {}
 func (*Explain) statement()         {}
 func (*Print) statement()           {}
+func (*Reassign) statement()        {}
 func (*ControlQuery) statement()    {}
 func (*Set) statement()             {}
 func (*Unset) statement()           {}

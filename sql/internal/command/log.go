@@ -53,6 +53,8 @@ type Command struct {
 	// TopicIDs identifies the topics of Start. The offsets do not apply to a later topic of the same name.
 	TopicIDs map[string][]byte `json:"topicIds,omitempty"`
 	User     string            `json:"user,omitempty"`
+	// Owners holds the owners that the command assigns, by query ID. Version 0.5.0 ignores them.
+	Owners map[string]service.Owner `json:"owners,omitempty"`
 	// Rules is the version of the rules by which a new query keeps its state and its time.
 	Rules int `json:"rules,omitempty"`
 	// Extended, if it is set, applies instead of Statement. It is a RESUME statement with properties, which version

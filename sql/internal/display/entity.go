@@ -83,6 +83,8 @@ func Object(stmt ast.Statement) string {
 		return s.Name.Name
 	case *ast.ControlQuery:
 		return s.QueryID
+	case *ast.Reassign:
+		return s.QueryID
 	}
 	return ""
 }
@@ -124,9 +126,7 @@ func listing(e entity.Entity) []Part {
 	case *entity.Topics:
 		return topics(e.Topics)
 	case *entity.Queries:
-		return table("ID TYPE STATE SINK STATEMENT", e.Queries, func(q entity.RunningQuery) []string {
-			return []string{q.ID, q.Type, q.State, list(q.Sinks), strings.Join(strings.Fields(q.Statement), " ")}
-		})
+		return runningQueries(e.Queries)
 	case *entity.QueryDescriptions:
 		return queries(e.Queries)
 	case *entity.Properties:
@@ -208,6 +208,22 @@ func topics(all []entity.Topic) []Part {
 	})
 }
 
+// runningQueries shows the owners only on a server that knows any.
+func runningQueries(all []entity.RunningQuery) []Part {
+	columns := "ID TYPE STATE SINK STATEMENT"
+	owned := slices.ContainsFunc(all, func(q entity.RunningQuery) bool { return q.Owner != "" })
+	if owned {
+		columns += " OWNER"
+	}
+	return table(columns, all, func(q entity.RunningQuery) []string {
+		cells := []string{q.ID, q.Type, q.State, list(q.Sinks), strings.Join(strings.Fields(q.Statement), " ")}
+		if owned {
+			cells = append(cells, q.Owner)
+		}
+		return cells
+	})
+}
+
 func queries(all []entity.Query) []Part {
 	return table("ID STATE SOURCES SINK PROCESSED LAG LATE ERRORS", all, func(q entity.Query) []string {
 		return []string{q.ID, q.State, list(q.Sources), list(q.Sinks), itoa(q.Stats.Processed), itoa(q.Stats.Lag), itoa(q.Stats.Late), itoa(q.Stats.Problems + q.Stats.Failures)}
@@ -261,6 +277,9 @@ func explanation(q entity.Query) []Part {
 	parts := table("PLAN", strings.Split(strings.TrimRight(q.ExecutionPlan, "\n"), "\n"), func(line string) []string { return []string{line} })
 	if parts = append(parts, fields(q.Fields)...); q.State != "" {
 		parts = append(parts, queries([]entity.Query{q})...)
+	}
+	if q.Owner != "" {
+		parts = append(parts, text("The owner is %s.", q.Owner)...)
 	}
 	if q.Stats.Since > 0 {
 		since := time.UnixMilli(q.Stats.Since).UTC().Format(time.RFC3339)

@@ -82,6 +82,9 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	if err := storeResume(&cmd, c, stmt, newest); err != nil {
 		return c, status, err
 	}
+	if err := e.storeOwners(ctx, st, c, stmt.AST, &cmd); err != nil {
+		return c, status, err
+	}
 	var warnings []string
 	if c.Query != nil {
 		running := st.queries[c.Query.ID]

@@ -6,7 +6,7 @@
 // instances divide the partitions among themselves.
 //
 // The caller of a statement is service.CallerOf of its context. The caller's ACLs decide what the
-// statement may read and write. Queries then run as the service's own user.
+// statement may read and write. Queries then run as the service's own user, while their owners have access.
 package engine
 
 import (
@@ -64,7 +64,8 @@ type Engine struct {
 	setStores func(*streams.Config)
 
 	state    atomic.Pointer[state]
-	changing chan struct{} // held while this server changes the catalog
+	access   atomic.Pointer[ownerAccess] // nil before the first reading
+	changing chan struct{}               // held while this server changes the catalog
 	workers  sync.WaitGroup
 	problems *processingLog
 	pulls    atomic.Int64 // pull queries on tables in progress
@@ -145,8 +146,10 @@ func (e *Engine) Run(ctx context.Context, serve func(context.Context) error) err
 		err = e.persist(e.log.Load)
 	}
 	if err == nil {
+		e.refreshOwners()
 		e.reconcile()
 		e.workers.Go(e.supervise)
+		e.workers.Go(e.watchOwners)
 		e.workers.Go(e.removeLeftovers)
 		err = e.persist(e.problems.start)
 	}

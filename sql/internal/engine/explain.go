@@ -44,6 +44,7 @@ func (e *Engine) ownTransients(ctx context.Context) (own []*transient) {
 func (e *Engine) runningQuery(st *state, q *catalog.Query) entity.RunningQuery {
 	d := st.queries[q.ID]
 	one := entity.RunningQuery{Statement: q.Statement, ID: q.ID, Type: "PERSISTENT", State: "RUNNING"}
+	one.Owner = st.owners[q.ID].Name
 	if sink := d.plan.Sink; sink != nil {
 		one.Sinks, one.SinkTopics = []string{sink.Name}, []string{sink.Topic}
 	}
@@ -61,8 +62,9 @@ func (e *Engine) showQueries(ctx context.Context, extended bool) (entity.Entity,
 		return nil, err
 	}
 	own := slices.DeleteFunc(e.ownTransients(ctx), func(t *transient) bool { return t.query == nil })
+	warnings := append(e.ownerWarnings(st, queries...), st.warnings(queries)...)
 	if extended {
-		list := &entity.QueryDescriptions{Head: entity.Head{Type: "query_descriptions", Warnings: st.warnings(queries)}}
+		list := &entity.QueryDescriptions{Head: entity.Head{Type: "query_descriptions", Warnings: warnings}}
 		for _, q := range queries {
 			list.Queries = append(list.Queries, e.describePersistent(ctx, st, q))
 		}
@@ -71,7 +73,7 @@ func (e *Engine) showQueries(ctx context.Context, extended bool) (entity.Entity,
 		}
 		return list, nil
 	}
-	list := &entity.Queries{Head: entity.Head{Type: "queries", Warnings: st.warnings(queries)}}
+	list := &entity.Queries{Head: entity.Head{Type: "queries", Warnings: warnings}}
 	for _, q := range queries {
 		list.Queries = append(list.Queries, e.runningQuery(st, q))
 	}
@@ -112,6 +114,7 @@ func (e *Engine) describePersistent(ctx context.Context, st *state, q *catalog.Q
 	d := describePlan(deployed.plan, q.Statement)
 	d.ID, d.Group, d.State = q.ID, deployed.app, "RUNNING"
 	d.DeadLetters = deployed.plan.DeadLetters
+	d.Owner = st.owners[q.ID].Name
 	d.ExecutionPlan += describeRules(deployed.plan, deployed.rules) + e.describeDifferences(ctx, st, q)
 	for _, name := range deployed.overrides {
 		d.Overrides[name] = deployed.settings[name]
@@ -193,6 +196,7 @@ func (s *Session) explain(ctx context.Context, stmt *ast.Explain, text string) (
 	for _, q := range queries {
 		if ids = append(ids, q.ID); strings.EqualFold(q.ID, stmt.QueryID) {
 			result.Query = e.describePersistent(ctx, st, q)
+			result.Warnings = e.ownerWarnings(st, q)
 			return result, nil
 		}
 	}

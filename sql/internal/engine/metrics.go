@@ -14,8 +14,9 @@ type collector struct {
 }
 
 type queryStatus struct {
-	state       string
-	nonstandard bool
+	state         string
+	nonstandard   bool
+	held, unowned bool
 	entity.Stats
 }
 
@@ -52,6 +53,10 @@ func newCollector(e *Engine) *collector {
 	}, perQuery: []metric[queryStatus]{
 		{desc("query_failed", "1 if the query has failed and has not recovered yet.", "query"), gauge, func(q queryStatus) int64 { return one(q.state == "ERROR") }},
 		{desc("query_paused", "1 if the query is paused.", "query"), gauge, func(q queryStatus) int64 { return one(q.state == "PAUSED") }},
+		{desc("query_owner_denied", "1 if the query is paused, because its owner has lost access.", "query"),
+			gauge, func(q queryStatus) int64 { return one(q.held) }},
+		{desc("query_unowned", "1 if the server authenticates its callers, but the query has no owner.", "query"),
+			gauge, func(q queryStatus) int64 { return one(q.unowned) }},
 		{desc("query_nonstandard", "1 if the query's results can differ from those of the standard rules.", "query"),
 			gauge, func(q queryStatus) int64 { return one(q.nonstandard) }},
 		{desc("query_lag_records", "Input records that are not yet committed, as of the query's last fetch.", "query"), gauge, func(q queryStatus) int64 { return q.Lag }},
@@ -75,8 +80,13 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	for _, m := range c.server {
 		to <- prometheus.MustNewConstMetric(m.desc, m.kind, float64(m.value(c.e)))
 	}
+	st := c.e.state.Load()
 	for _, r := range c.e.liveRunners() {
 		q := queryStatus{nonstandard: len(r.plan.Differences) > 0}
+		if st.queries[r.id] != nil {
+			q.held = c.e.hold(st, r.id) != nil
+			q.unowned = c.e.isUnowned(st, r.id)
+		}
 		q.state, q.Stats, _ = r.status()
 		for _, m := range c.perQuery {
 			if sample, err := prometheus.NewConstMetric(m.desc, m.kind, float64(m.value(q)), r.id); err == nil { // a label must be valid UTF-8

@@ -60,6 +60,9 @@ type pull struct {
 func (q *Query) newPull(sink Sink) (p *pull, err error) {
 	e := q.e
 	owner := q.state.queries[q.plan.Pull.Owner.ID]
+	if e.hold(q.state, owner.id) != nil { // the cause names topics that the caller may not describe
+		return nil, errorf(Unavailable, "the table of %s is outdated: %w", owner.id, errHeld)
+	}
 	p = &pull{Query: q, sink: sink, app: owner.app}
 	env := exec.Env{App: p.app, Registry: format.Remote(e.life, e.schemas), Rules: owner.rules, OnProblem: q.warner.add}
 	if p.puller, err = exec.NewPuller(q.plan, env); err != nil {

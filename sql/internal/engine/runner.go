@@ -53,6 +53,7 @@ type runner struct {
 	cancel  context.CancelFunc
 	stopped chan struct{} // closed when this version and all earlier versions have stopped
 	retired bool          // the query was terminated; e.mu guards it
+	held    bool          // the query is paused for its owner; e.mu guards it
 
 	mu     sync.Mutex
 	live   *streams.App // nil while the query waits for a restart
@@ -69,6 +70,7 @@ func (e *Engine) supervise() {
 		select {
 		case <-e.reconcile().replaced:
 			e.awaitCurrent()
+			e.refreshOwners()
 		case <-e.life.Done():
 			return
 		}
@@ -107,10 +109,10 @@ func (e *Engine) reconcile() *state {
 		d := st.queries[q.ID]
 		r := e.runners[d.app]
 		if live[d.app] = true; r == nil || r.deployment != d {
-			r = e.startRunner(d, r, q.Paused)
+			r = e.startRunner(d, r, q.Paused || e.hold(st, q.ID) != nil)
 			e.runners[d.app] = r
 		}
-		r.setPaused(q.Paused)
+		e.applyPause(st, q, r)
 	}
 	for app, r := range e.runners { //det:ok entries are independent
 		if !live[app] && !r.retired {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/command"
@@ -36,9 +37,10 @@ type state struct {
 	next      int64 // the number of the next command
 	catalog   *catalog.Catalog
 	functions *function.Registry
-	queries   map[string]*deployment // by query ID
-	creators  map[string]string      // the user who created each source
-	retired   []string               // application IDs of the terminated queries
+	queries   map[string]*deployment   // by query ID
+	creators  map[string]string        // the user who created each source
+	owners    map[string]service.Owner // by query ID; an owner without a name is none
+	retired   []string                 // application IDs of the terminated queries
 	statuses  []entity.CurrentStatus
 	replaced  chan struct{} // closed when there is a newer state
 }
@@ -70,13 +72,14 @@ func (s *state) env(settings setting.Values, world plan.World, rules int) plan.E
 // change is a planned statement that changes the state.
 type change struct {
 	*plan.Change
-	functions *function.Registry
+	functions  *function.Registry
+	reassigned []*catalog.Query
 }
 
 // changes reports whether a statement goes through the command topic.
 func changes(stmt ast.Statement) bool {
 	switch stmt.(type) {
-	case *ast.CreateFunction, *ast.DropFunction:
+	case *ast.CreateFunction, *ast.DropFunction, *ast.Reassign:
 		return true
 	}
 	return plan.Changes(stmt)
@@ -84,8 +87,10 @@ func changes(stmt ast.Statement) bool {
 
 // plan plans a statement that changes the state.
 func (s *state) plan(settings setting.Values, world plan.World, rules int, stmt Statement) (c change, err error) {
-	c = change{&plan.Change{Catalog: s.catalog, Entity: "function"}, s.functions}
+	c = change{Change: &plan.Change{Catalog: s.catalog, Entity: "function"}, functions: s.functions}
 	switch f := stmt.AST.(type) {
+	case *ast.Reassign:
+		return s.planReassign(c, f)
 	case *ast.CreateFunction:
 		c.Name, c.Action, c.Message = f.Name.Name, "create", "Function created"
 		if old := s.functions.Lookup(c.Name); old != nil && (!old.User || !f.OrReplace) {
@@ -153,7 +158,7 @@ func (s *state) after(cmd command.Command, prefix string) (*state, error) {
 	}
 	next := &state{
 		next: s.next + 1, catalog: c.Catalog, functions: c.functions, queries: map[string]*deployment{}, creators: maps.Clone(s.creators),
-		retired: slices.Clip(s.retired), replaced: make(chan struct{}),
+		owners: s.ownersAfter(cmd, c), retired: slices.Clip(s.retired), replaced: make(chan struct{}),
 		statuses: append(slices.Clip(s.statuses[max(0, len(s.statuses)-statusesMax+1):]), c.status(s.next)),
 	}
 	if c.Source != nil && s.catalog.Source(c.Source.Name) == nil {

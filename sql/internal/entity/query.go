@@ -16,6 +16,8 @@ type RunningQuery struct {
 	StatusCount map[string]int `json:"statusCount"`
 	Type        string         `json:"queryType"`
 	State       string         `json:"state"`
+	// Owner is an extension.
+	Owner string `json:"owner,omitempty"`
 }
 
 // QueryDescription ("queryDescription") is the result of EXPLAIN.
@@ -47,8 +49,9 @@ type Query struct {
 	Tasks         List[Task]        `json:"tasksMetadata"`
 	State         string            `json:"state,omitempty"`
 	Group         string            `json:"consumerGroupId"`
-	// Stats is an extension.
-	Stats Stats `json:"stats"`
+	// Stats and Owner are extensions.
+	Stats Stats  `json:"stats"`
+	Owner string `json:"owner,omitempty"`
 	// DeadLetters is the dead letter topic, which only the Catalog reports.
 	DeadLetters string `json:"-"`
 }

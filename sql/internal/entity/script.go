@@ -103,4 +103,5 @@ type CatalogQuery struct {
 	// Group is the consumer group of the query, and DeadLetters its dead letter topic.
 	Group       string `json:"group"`
 	DeadLetters string `json:"deadLetters,omitempty"`
+	Owner       string `json:"owner,omitempty"`
 }

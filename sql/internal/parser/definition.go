@@ -178,7 +178,12 @@ func (p *parser) values(keyword string) (columns []ast.Ident, values []ast.Expr)
 }
 
 func (p *parser) alter(pos ast.Pos) ast.Statement {
-	kind := p.choose("STREAM", "TABLE", "SYSTEM")
+	kind := p.choose("STREAM", "TABLE", "SYSTEM", "QUERY")
+	if kind == "QUERY" {
+		s := &ast.Reassign{Pos: pos, QueryID: p.name("the ID of a query").Name}
+		p.expect("OWNER")
+		return p.reassign(s)
+	}
 	if kind == "SYSTEM" {
 		name, value := p.assignment()
 		return &ast.AlterSystem{Pos: pos, Name: name, Value: value}

@@ -10,7 +10,7 @@ import (
 
 func statementKeywords() []string {
 	return []string{"SELECT", "CREATE", "INSERT", "ALTER", "DROP", "SHOW", "LIST", "DESCRIBE", "EXPLAIN", "PRINT",
-		"TERMINATE", "PAUSE", "RESUME", "SET", "UNSET", "DEFINE", "UNDEFINE", "ASSERT", "RUN"}
+		"TERMINATE", "PAUSE", "RESUME", "SET", "UNSET", "DEFINE", "UNDEFINE", "ASSERT", "RUN", "REASSIGN"}
 }
 
 func (p *parser) statement() ast.Statement {
@@ -45,6 +45,10 @@ func (p *parser) statement() ast.Statement {
 		return p.control(pos, ast.Pause)
 	case "RESUME":
 		return p.control(pos, ast.Resume)
+	case "REASSIGN":
+		p.expect("OWNED")
+		p.expect("BY")
+		return p.reassign(&ast.Reassign{Pos: pos, From: p.str("the name of a user")})
 	case "SET":
 		name, value := p.assignment()
 		return &ast.Set{Pos: pos, Name: name, Value: value}
@@ -153,6 +157,16 @@ func (p *parser) control(pos ast.Pos, action ast.Action) ast.Statement {
 	}
 	if action == ast.Resume {
 		s.With = p.with()
+	}
+	return s
+}
+
+// reassign parses the new owner. Strict mode accepts it too, because its queries also have owners.
+func (p *parser) reassign(s *ast.Reassign) ast.Statement {
+	p.expect("TO")
+	s.To = p.str("the name of a user")
+	if s.To == "" {
+		panic(sqlerr.New(sqlerr.Literal, p.previous.pos, "the name of the owner is empty"))
 	}
 	return s
 }

@@ -65,6 +65,7 @@ const (
 	HiddenTopics     = "ksql.hidden.topics"
 	ReadOnlyTopics   = "ksql.readonly.topics"
 	FunctionsEnabled = "ksql.udfs.enabled"
+	OwnersEnabled    = "moldau.sql.owners.enable"
 	LogTopicCreate   = "ksql.logging.processing.topic.auto.create"
 	LogTopicName     = "ksql.logging.processing.topic.name"
 	LogStreamCreate  = "ksql.logging.processing.stream.auto.create"
@@ -173,6 +174,9 @@ var serverSettings = sync.OnceValue(func() []service.Setting {
 		{Name: PullEnabled, Kind: service.Bool, Default: "true", Doc: "Whether pull queries are allowed."},
 		{Name: InsertEnabled, Kind: service.Bool, Default: "true", Doc: "Whether INSERT … VALUES and /inserts-stream are allowed."},
 		{Name: FunctionsEnabled, Kind: service.Bool, Default: "true", Doc: "Whether CREATE FUNCTION is allowed."},
+		{Name: OwnersEnabled, Kind: service.Bool, Default: "true",
+			Doc: "Whether a persistent query pauses when its owner loses access. " +
+				"Disable it only if the server cannot derive the cluster's decisions from its ACLs."},
 		{Name: BackoffInitial, Kind: service.Millis, Default: "1000", Doc: "Delay before a failed persistent query restarts. It doubles with each failure."},
 		{Name: BackoffMax, Kind: service.Millis, Default: "60000", Doc: "Maximum delay before a failed persistent query restarts."},
 		{Name: CommandTimeout, Kind: service.Millis, Default: "30000", Doc: "Timeout of a statement that is not a query."},

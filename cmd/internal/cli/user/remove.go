@@ -20,10 +20,13 @@ type removal struct {
 	name            string
 	removeACLs, yes bool
 	dryRun          *bool
+	sql             *sqlServer
+	heir            string // the next owner of the user's queries, or ""
 
 	// The results of inspect.
 	hasPassword, isLast, isCaller bool
 	access                        admin.UserAccess
+	queries                       []string
 }
 
 func removeCommand(a *clikit.App) *cobra.Command {
@@ -34,18 +37,26 @@ func removeCommand(a *clikit.App) *cobra.Command {
 
 ACLs belong to the name, so they would apply to a later user with that name. In a
 terminal, the command lists them and offers to remove them. Denials always remain.
-Removing the last administrator needs a confirmation, or --yes.`,
+Removing the last administrator needs a confirmation, or --yes.
+
+The command first lists the user's persistent SQL queries. They pause, unless
+--reassign-queries gives them to another user.`,
 		Example: "  moldau user remove alice --remove-acls",
 		RunE:    func(_ *cobra.Command, args []string) error { return r.run(args[0]) },
 	}
 	c.Flags().BoolVar(&r.removeACLs, "remove-acls", false, "also remove the user's grants and tenant memberships")
 	c.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask, even before removing the last administrator")
+	c.Flags().StringVar(&r.heir, "reassign-queries", "", "give the user's persistent queries to this user first")
 	r.dryRun = clikit.DryRunFlag(c)
+	r.sql = sqlFlag(a, c)
 	return c
 }
 
 func (r *removal) run(name string) error {
 	r.name = name
+	if r.heir == name {
+		return clikit.Usagef("--reassign-queries must name another user")
+	}
 	r.app.Needs(acl.Alter, acl.Cluster, "")
 	err := r.app.WithAdmin(r.inspect)
 	if err != nil {
@@ -54,6 +65,7 @@ func (r *removal) run(name string) error {
 	if r.isCaller && r.removeACLs {
 		return errors.New("a user cannot remove its own ACLs together with its password: use another administrator")
 	}
+	r.listQueries()
 	if *r.dryRun {
 		r.report("would remove")
 		return nil
@@ -84,6 +96,23 @@ func (r *removal) inspect(ctx context.Context, client *admin.Client) (err error)
 	return err
 }
 
+// listQueries only warns if the SQL server does not respond, because a revocation must not wait for it.
+func (r *removal) listQueries() {
+	err := r.app.WithAdmin(func(ctx context.Context, client *admin.Client) (err error) {
+		r.queries, err = r.sql.queriesOf(ctx, client, r.name)
+		return err
+	})
+	switch {
+	case err != nil:
+		fmt.Fprintln(r.app.Err, "warning: cannot list the user's persistent queries:", clikit.Printable(err.Error()))
+	case len(r.queries) == 0:
+	case r.heir != "":
+		printList(r.app, "These persistent queries go to "+r.heir+":", r.queries)
+	default:
+		printList(r.app, "These persistent queries pause, unless you pass --reassign-queries USER:", r.queries)
+	}
+}
+
 func (r *removal) confirm() error {
 	if r.yes {
 		return nil
@@ -95,6 +124,13 @@ func (r *removal) confirm() error {
 			return fmt.Errorf("%s; create another one first, or add --yes", r.lockout())
 		}
 		fmt.Fprintf(r.app.Err, "%s.\n", r.lockout())
+		err := r.app.Confirm(ctx)
+		if err != nil {
+			return err
+		}
+	}
+	pauses := len(r.queries) > 0 && r.heir == ""
+	if pauses && !r.isLast && r.app.Interactive() {
 		err := r.app.Confirm(ctx)
 		if err != nil {
 			return err
@@ -113,8 +149,14 @@ func (r *removal) lockout() string {
 	return r.name + " is the last administrator with a password, so you could lose access to the cluster"
 }
 
-// remove deletes the password first, because that ends the user's access.
+// remove deletes the password before the ACLs, because that ends the user's access.
 func (r *removal) remove(ctx context.Context, client *admin.Client) error {
+	if r.heir != "" {
+		err := r.sql.reassign(ctx, client, r.name, r.heir)
+		if err != nil {
+			return fmt.Errorf("the user is not removed: %w", err)
+		}
+	}
 	if r.hasPassword {
 		err := client.DeleteUser(ctx, r.name, false)
 		if err != nil {

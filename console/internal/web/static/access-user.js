@@ -67,6 +67,21 @@ function password(c, name, a, refresh) {
   ];
 }
 
+/**
+ * A SQL server that fails must not prevent the deletion.
+ * @param {Context} c @param {string} search @returns {Promise<Child>}
+ */
+async function ownedQueries(c, search) {
+  try {
+    /** @type {string[]} */
+    const ids = await c.get('/users/queries' + search);
+    const text = 'These persistent queries pause until REASSIGN OWNED gives them to another user:';
+    return ids.length ? [h('p', null, text), accessList(ids)] : null;
+  } catch {
+    return h('p', null, 'The SQL server did not list the user’s persistent queries, which pause.');
+  }
+}
+
 /** @param {Context} c @param {string} name */
 async function deleteUser(c, name) {
   const search = '?name=' + encodeURIComponent(name);
@@ -77,7 +92,11 @@ async function deleteUser(c, name) {
   confirmByName({
     name, title: `Delete user ${name}?`, label: 'Delete user',
     text: 'The user’s connections and sessions end, and its password and delegation tokens are deleted.',
-    details: [removable.length ? [acls.element, accessList(removable)] : null, lastAdministrator && last.element],
+    details: [
+      await ownedQueries(c, search),
+      removable.length ? [acls.element, accessList(removable)] : null,
+      lastAdministrator && last.element,
+    ],
   }, async () => {
     await c.send('DELETE', `/users${search}&${acls.parameter()}&${last.parameter()}`);
     navigate(link(c, 'access'));

@@ -74,7 +74,9 @@ var thresholds = map[string]float64{
 	"moldau_sql_query_lag_records":             100_000,
 	"moldau_sql_query_late_records_total":      0,
 	"moldau_sql_query_nonstandard":             0,
+	"moldau_sql_query_owner_denied":            0,
 	"moldau_sql_query_processing_errors_total": 0,
+	"moldau_sql_query_unowned":                 0,
 }
 
 // Watches reports whether a metric is sampled.
