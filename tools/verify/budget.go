@@ -49,6 +49,7 @@ func budgetOf(step string) budget {
 		"console/heavy":    {4, alone, 2},
 		"install/heavy":    {4, waiting, 4},
 		"kubernetes/heavy": {4, alone, 4},
+		"limits/heavy":     {4, waiting, 3},
 		"mirror/heavy":     {4, alone, 2},
 		"other/heavy":      {1, waiting, 1},
 		"recovery/heavy":   {4, alone, 3},
