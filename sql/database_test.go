@@ -129,22 +129,6 @@ func TestExpiredTableIsRejected(t *testing.T) {
 	s.awaitRows("SELECT * FROM copied;", `["b",2]`)
 }
 
-func TestWindowOverReorderedStreamNeedsAGracePeriod(t *testing.T) {
-	c := newCluster(t)
-	s := c.start()
-	s.run(clicks + "CREATE STREAM kept AS SELECT * FROM clicks WHERE n > 0;" +
-		"CREATE STREAM moved AS SELECT * FROM clicks PARTITION BY n; CREATE STREAM passed AS SELECT * FROM moved;")
-	const counts = "CREATE TABLE %s_counts AS SELECT n, COUNT(*) AS c FROM %[1]s " +
-		"WINDOW TUMBLING (SIZE 1 MINUTE%s) GROUP BY n;"
-	s.run(fmt.Sprintf(counts, "kept", ""))
-	for _, name := range []string{"moved", "passed"} {
-		s.rejects(fmt.Sprintf(counts, name, ""), "can make records late", "add a GRACE PERIOD")
-		s.run(fmt.Sprintf(counts, name, ", GRACE PERIOD 7 DAYS"))
-	}
-	s.rejects("CREATE STREAM pairs AS SELECT a.n, a.page FROM kept a JOIN moved b WITHIN 1 HOUR ON a.n = b.n;",
-		"a query writes MOVED from several partitions")
-}
-
 func TestMissingSideOfAnOuterJoinIsNull(t *testing.T) {
 	c := newCluster(t)
 	s := c.start()

@@ -10,10 +10,10 @@ CREATE TABLE bursts AS
   GROUP BY card
   HAVING COUNT(*) >= 4;
 
-CREATE STREAM withdrawals AS SELECT * FROM payments WHERE channel = 'atm';
-CREATE STREAM purchases AS SELECT * FROM payments WHERE channel = 'shop';
-
+-- Subqueries share the watermarks of their query. Streams that other queries write would not.
 CREATE STREAM impossible_travel AS
+  WITH withdrawals AS (SELECT * FROM payments WHERE channel = 'atm'),
+    purchases AS (SELECT * FROM payments WHERE channel = 'shop')
   SELECT w.card AS card, w.id AS withdrawal, p.id AS purchase
   FROM withdrawals w JOIN purchases p WITHIN 1 MINUTE GRACE PERIOD 1 DAY ON w.card = p.card
   WHERE w.country <> p.country;

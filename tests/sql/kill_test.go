@@ -28,6 +28,7 @@ func TestExactWhileKilled(t *testing.T) {
 		CREATE STREAM copy AS SELECT * FROM events;
 		CREATE TABLE sums AS SELECT id % 5 AS k, COUNT(*) AS n, SUM(id) AS total FROM copy GROUP BY id % 5;
 		CREATE TABLE seconds AS SELECT id % 1 AS k, COUNT(*) AS n FROM events WINDOW TUMBLING (SIZE 1 SECOND) GROUP BY id % 1;
+		SET 'moldau.sql.check.chains'='false';
 		CREATE TABLE pairs AS SELECT a.id % 1 AS k, COUNT(*) AS n
 			FROM events a JOIN copy b WITHIN 1 SECOND GRACE PERIOD 1 DAY ON a.id / 4 = b.id / 4 GROUP BY a.id % 1;`)
 	stop := produce(t, cluster)

@@ -81,6 +81,10 @@ func (s *state) warnings(queries []*catalog.Query) (list []entity.Warning) {
 		for _, caveat := range caveats(d.plan, d.rules) {
 			list = append(list, entity.Warning{Message: q.ID + ": " + caveat})
 		}
+		disorder := plan.Disorder(s.catalog, d.plan)
+		if disorder != nil {
+			list = append(list, entity.Warning{Message: fmt.Sprintf("%s: %v", q.ID, disorder)})
+		}
 	}
 	return list
 }

@@ -85,16 +85,20 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	if err := e.storeOwners(ctx, st, c, stmt.AST, &cmd); err != nil {
 		return c, status, err
 	}
-	var warnings []string
+	warnings, err := st.checkChains(c, settings)
+	if err != nil {
+		return c, status, err
+	}
 	if c.Query != nil {
 		running := st.queries[c.Query.ID]
 		if running == nil { // a query that is replaced keeps its rules and its revision
 			cmd.Rules = newest
 		}
-		warnings, err = checkQuery(c.Query, running, settings)
+		caveats, err := checkQuery(c.Query, running, settings)
 		if err != nil {
 			return c, status, err
 		}
+		warnings = append(warnings, caveats...)
 	}
 	cmd.Start, err = e.provide(ctx, st, c, settings, rulesOf(cmd.Rules, settings))
 	if err != nil {

@@ -81,6 +81,7 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	delete(q.overrides, setting.JoinGrace)
 	delete(q.overrides, setting.StreamStart)
 	delete(q.overrides, setting.CheckTables)
+	delete(q.overrides, setting.CheckChains)
 	delete(q.overrides, setting.Rules)
 	if q.settings.Standard() { // see ServePull
 		q.overrides[setting.Rules] = setting.StandardRules

@@ -110,9 +110,6 @@ func (p *planner) aggregate(b *block, res *result, g grouping) {
 	}
 	if w := b.q.Window; w != nil {
 		n.Windows = p.windows(w, b.final)
-		if w.Grace == nil {
-			p.checkOrder(w, r.node)
-		}
 		shape.Window = n.Windows.inKey()
 		shape.Columns = append(shape.Columns, boundColumns()...)
 		computed[WindowStart], computed[WindowEnd] = shape.KeyLen, shape.KeyLen+1

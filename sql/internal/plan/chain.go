@@ -3,57 +3,84 @@ package plan
 import (
 	"slices"
 
-	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )
 
-// checkOrder notes a window or a join without GRACE PERIOD whose input another query can write out of order.
-// Watermarks do not cross a topic, so the disorder is as large as that query's backlog, which only the user can judge.
-func (p *planner) checkOrder(at ast.Node, input Node) {
-	if p.mode != Persistent || !p.followsDatabase() {
-		return
-	}
-	Walk(input, func(n Node) {
-		scan, ok := n.(*Scan)
-		if !ok || !p.isReordered(scan.Source, map[*catalog.Source]bool{}) {
-			return
+// Watermarks do not cross a topic. A query that merges partitions writes its results out of order by as much as one
+// partition was ahead of another. No grace period covers that, because a backlog can have any length.
+
+// Disorder returns the reason why the backlog of another query can make records late in a query, or nil. It does not
+// name the other query, which the caller may not be allowed to describe.
+func Disorder(c *catalog.Catalog, q *Query) *sqlerr.Error {
+	for _, s := range timedStreams(q.Root) {
+		if isReordered(c, s, map[string]bool{}) {
+			const problem = "a query can write the records of %s out of order, " +
+				"so its backlog can make them late for a window or a join"
+			return sqlerr.New(sqlerr.Window, nil, problem, s.Name).
+				Suggest("write the chain as one query, with a subquery for each step and UNION ALL for INSERT INTO")
 		}
-		const problem = "a query writes %s from several partitions, so its backlog can make records late here"
-		p.hazard = sqlerr.New(sqlerr.Window, at, problem, scan.Source.Name).
-			Suggest("read its query as a subquery, or add a GRACE PERIOD that covers the longest backlog")
-	})
-}
-
-// isReordered reports whether queries merge several partitions into a partition of a stream.
-func (p *planner) isReordered(s *catalog.Source, seen map[*catalog.Source]bool) bool {
-	if s.Kind != catalog.Stream || seen[s] {
-		return false
 	}
-	seen[s] = true
-	writers := p.Catalog.Writers(s.Name)
-	return len(writers) > 1 || slices.ContainsFunc(writers, func(writer *catalog.Query) bool {
-		q := Of(writer)
-		return slices.ContainsFunc(q.Sources, func(from *catalog.Source) bool {
-			merges := q.topics[from.Topic].Partitions > 1 && movesRows(q.Root)
-			return merges || p.isReordered(from, seen)
-		})
-	})
+	return nil
 }
 
-// movesRows reports whether a query can write a row to another partition than that of its record.
-func movesRows(root Node) (moves bool) {
+// timedStreams returns the streams whose rows reach an operator that can find them late.
+func timedStreams(root Node) (streams []*catalog.Source) {
+	add := func(input Node) {
+		Walk(input, func(n Node) {
+			scan, ok := n.(*Scan)
+			if ok && scan.Source.Kind == catalog.Stream {
+				streams = append(streams, scan.Source)
+			}
+		})
+	}
 	Walk(root, func(n Node) {
 		switch n := n.(type) {
-		case *Repartition, *Union, *Join:
-			moves = true
 		case *Aggregate:
-			moves = moves || n.Repartition
-		case *Project:
-			moves = moves || n.Rekey
-		case *Sink:
-			moves = moves || len(n.Key) == 0
+			if n.Windows != nil {
+				add(n)
+			}
+		case *Join:
+			if !n.Table {
+				add(n)
+			}
 		}
 	})
-	return moves
+	return streams
+}
+
+// isReordered reports whether queries can write the topic of a source out of order. Another source may be declared
+// over a query's topic, so it compares topics. seen holds the topics that were checked.
+func isReordered(c *catalog.Catalog, s *catalog.Source, seen map[string]bool) bool {
+	writers := slices.DeleteFunc(c.Queries(), func(writer *catalog.Query) bool {
+		sink := Of(writer).Sink
+		return sink == nil || sink.Topic != s.Topic
+	})
+	if len(writers) == 0 || seen[s.Topic] {
+		return false
+	}
+	seen[s.Topic] = true
+	if len(writers) > 1 || writers[0].Kind == catalog.Insert { // the stream of INSERT INTO can have other producers
+		return true
+	}
+	input := onlyInput(Of(writers[0]))
+	return input == nil || isReordered(c, input, seen)
+}
+
+// onlyInput returns the source whose only partition determines the order of a query's results, or nil. Even a filter
+// merges partitions, if the producers of its source do not use Java's partitioner.
+func onlyInput(q *Query) (input *catalog.Source) {
+	for _, s := range q.Sources {
+		isLookup := s.Kind == catalog.Table && q.Sink.Kind == catalog.Stream
+		switch {
+		case q.topics[s.Topic].Partitions > 1:
+			return nil
+		case isLookup:
+		case input != nil && input.Topic != s.Topic:
+			return nil
+		default:
+			input = s
+		}
+	}
+	return input
 }

@@ -97,8 +97,6 @@ func (p *planner) within(j *joining) JoinWindow {
 		w.GraceMs = foreverMs
 	default:
 		w.GraceMs, w.Eager = max(0, dayMs-2*w.BeforeMs), true
-		p.checkOrder(j.Join, j.left.node)
-		p.checkOrder(j.Join, j.right.node)
 	}
 	return w
 }

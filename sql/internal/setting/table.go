@@ -14,6 +14,7 @@ const (
 	StartGroup     = "moldau.sql.start.group"
 	StreamStart    = "moldau.sql.start.streams"
 	CheckTables    = "moldau.sql.check.tables"
+	CheckChains    = "moldau.sql.check.chains"
 	BadRecords     = "moldau.sql.bad.records"
 	PartitionIdle  = "moldau.sql.partition.idle.ms"
 	JoinGrace      = "moldau.sql.join.grace.ms"
@@ -102,6 +103,8 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 				"It then reads tables from their start. It takes precedence over auto.offset.reset."},
 		on(CheckTables, "Whether a new query is rejected if it reads a table whose first records were deleted, "+
 			"or if it writes a table into a topic whose records would remain as rows."),
+		on(CheckChains, "Whether a new persistent query is rejected if the backlog of one query could then make "+
+			"records late for a window or a join of another query."),
 		{Name: BadRecords, OneOf: []string{"", Stop, Skip},
 			Doc: "What a query without a dead letter topic does at a record that it cannot decode, evaluate or " +
 				"write: stop or skip. The default is stop, except in strict mode."},
