@@ -85,7 +85,8 @@ $(AREAS:%=test-%): test-%:
 	@HEAVY_TESTS=1 .ci/test $$(awk '$$1 == "$*" { $$1 = ""; print }' .ci/suites)
 
 test-sim test-all: export HISTORIES ?= all
-test-kubernetes: export TEST_TIMEOUT ?= 90m
+# The timeout applies to each package. These areas have packages that can take more than the default of 30 minutes.
+test-kubernetes test-sql test-all: export TEST_TIMEOUT ?= 90m
 test-sim: sim-ci sim-race explore-ci
 
 test-all: sim-ci sim-race explore-ci compat ## all tests of all areas
