@@ -174,6 +174,21 @@ func TestIneffectiveRulesAreRejected(t *testing.T) {
 	}
 }
 
+// The init containers of the Helm chart create a user with a reserved name, which may already have ACLs.
+func TestDeploymentCreatesServiceUser(t *testing.T) {
+	n := startSharedNode(t)
+	password := filepath.Join(t.TempDir(), "password")
+	if err := os.WriteFile(password, []byte("secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	set := "user set --new-password-file " + password
+	n.succeeds("root", "acl add --allow moldau-connect --operation read --topic orders")
+	n.fails("root", set+" moldau-connect", "reserved")
+	t.Setenv("MOLDAU_SERVICE_USER", "moldau-connect")
+	n.fails("root", set+" moldau-node", "reserved")
+	n.succeeds("root", set+" moldau-connect")
+}
+
 // The balancer hides the names of topics from a user who may only describe the cluster.
 func TestBalancerHidesTopics(t *testing.T) {
 	t.Parallel()

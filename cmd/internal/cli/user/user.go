@@ -71,15 +71,18 @@ input. On a terminal, the command prompts for it.`,
 
 // checkNew accepts a super user, because a user who is listed in super.users is created with this command.
 func checkNew(ctx context.Context, a *clikit.App, client *admin.Client, name string, keepACLs bool) error {
+	// The Helm chart creates its services' users, and an administrator may have granted them access beforehand.
+	// It uses a variable, because it must also work with the previous release, which would reject a new flag.
+	isService := strings.HasPrefix(name, rulecheck.ReservedPrefix) && name == a.Getenv("MOLDAU_SERVICE_USER")
 	err := rulecheck.UserName(name)
-	if err != nil {
+	if err != nil && !isService {
 		return clikit.Usagef("%v", err)
 	}
 	access, err := client.AccessOf(ctx, name)
 	if err != nil {
 		return err
 	}
-	return checkInherited(a, name, access.Lines(), keepACLs || len(access.Removable()) == 0)
+	return checkInherited(a, name, access.Lines(), keepACLs || isService || len(access.Removable()) == 0)
 }
 
 func previewSet(a *clikit.App, name string, exists bool) {
