@@ -43,6 +43,8 @@ func TestImage(t *testing.T) {
 	}
 	t.Run("node-sasl", func(t *testing.T) { testSecureListener(newNetwork(t, img)) })
 	t.Run("compose", func(t *testing.T) { testCompose(newNetwork(t, img)) })
+	t.Run("default-ports", func(t *testing.T) { testDefaultPorts(newNetwork(t, img)) })
+	t.Run("secured-ports", func(t *testing.T) { testSecuredPorts(newNetwork(t, img)) })
 	t.Run("one-container", func(t *testing.T) { testServiceOfNode(newNetwork(t, img)) })
 	t.Run("zookeeper-file", func(t *testing.T) { testZooKeeperFile(newNetwork(t, img)) })
 }
@@ -79,12 +81,13 @@ type network struct {
 	*testing.T
 	image *image
 	enter string // nsenter's option
+	pid   int    // a process in the namespace
 }
 
 func newNetwork(t *testing.T, img *image) *network {
 	p := launch(t, "unshare", "--net", "sh", "-ec", "ip link set lo up; ip address add "+address+"/32 dev lo; echo prepared; cat")
 	p.await("prepared")
-	return &network{t, img, fmt.Sprintf("--net=/proc/%d/ns/net", p.pid)}
+	return &network{t, img, fmt.Sprintf("--net=/proc/%d/ns/net", p.pid), p.pid}
 }
 
 // publish forwards a free loopback port to a port in the network, and returns the loopback address.

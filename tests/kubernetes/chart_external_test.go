@@ -41,6 +41,7 @@ func TestChartUsesOwnCertificates(t *testing.T) {
 	r.image, r.values = r.CurrentImage(t), fmt.Sprintf(`
 replicas: 1
 controllers: 1
+auth: {enabled: false}
 tls: {enabled: true, existingSecret: private, existingServicesSecret: private}
 services: {registry: {enabled: true, config: {kafkastore.topic: other}}}
 external: {type: LoadBalancer, allowUnauthenticated: true, externalTrafficPolicy: Local, hosts: [%s], nodes: [{port: 19094}], tls: {existingSecret: public}}
@@ -69,6 +70,7 @@ func TestChartRestartsNodesOnlyForChangedAddresses(t *testing.T) {
 	r := newChartRelease(t)
 	r.image = "localhost/unused:1"
 	r.values = "{controllers: 1, persistence: {storageClass: none}, external: {type: LoadBalancer, allowUnauthenticated: true}}"
+	r.set = []string{chartOpen}
 	var before string
 	for _, step := range []struct {
 		hosts    string

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -24,6 +25,8 @@ const (
 	chartDir = "../../deploy/helm/moldau"
 	// chartNotReady is part of the message that rejects an upgrade while a node is not ready.
 	chartNotReady = "is not ready, and an upgrade"
+	// chartOpen are the values of a cluster without protections.
+	chartOpen = "tls.enabled=false,auth.enabled=false,networkPolicy.enabled=false"
 )
 
 // chartRelease is the release moldau in a namespace.
@@ -32,6 +35,8 @@ type chartRelease struct {
 	t *testing.T
 	// chart, image and values apply to the next installation or upgrade.
 	chart, image, values string
+	// set holds further values in the form of --set.
+	set []string
 }
 
 // newChartRelease marks the test as parallel, and creates its namespace.
@@ -55,7 +60,7 @@ func (r *chartRelease) flags(set ...string) []string {
 	must(r.t, os.WriteFile(file, []byte(r.values), 0o644))
 	repository, tag, _ := strings.Cut(r.image, ":")
 	flags := []string{"--values", file, "--set", "image.repository=" + repository + ",image.tag=" + tag + ",resources.requests.cpu=1m"}
-	for _, value := range set {
+	for _, value := range slices.Concat(r.set, set) {
 		flags = append(flags, "--set", value)
 	}
 	return flags
@@ -91,6 +96,13 @@ func (r *chartRelease) deployWith(flags []string) {
 func (r *chartRelease) awaitRollout() {
 	r.t.Helper()
 	r.Kubectl("rollout", "status", "statefulset", "--timeout=5m")
+}
+
+// uninstall waits for the pods itself, because the --wait of Helm 4.2 can fail while a StatefulSet is terminating.
+func (r *chartRelease) uninstall() {
+	r.t.Helper()
+	r.Helm("uninstall", "moldau")
+	r.Await("pods", "{.items[*].metadata.name}", "")
 }
 
 // rejects checks that Helm rejects a value with a message that contains want.
@@ -188,19 +200,23 @@ func TestChartLifecycle(t *testing.T) {
 	t.Log("upgrade from the latest release")
 	installed := r.Get("pod/moldau-console-0", "{.spec.serviceAccountName}")
 	r.chart, r.image = chartDir, r.CurrentImage(t)
-	if err := r.apply("finalizeLevel=5"); err == nil || !strings.Contains(err.Error(), "in a separate upgrade") {
-		t.Fatalf("a finalization together with a new image: %v", err)
-	}
+	r.rejects("allowDowntime=true", "--set "+chartOpen)
+	r.rejects(chartOpen+",finalizeLevel=5", "in a separate upgrade")
 	// With this flag, Helm ignores the defaults of the new chart.
 	r.deployWith(append(r.flags(), "--reuse-values"))
 	if account := r.Get("pod/moldau-console-0", "{.spec.serviceAccountName}"); account != installed {
 		t.Errorf("the upgrade moved a service to the account %s", account)
 	}
+	r.rejects("allowDowntime=true", "--set "+chartOpen)
+	r.set = []string{chartOpen}
 	load.Progress()
 	r.moldau("cluster status", "finalization of level 5 is pending")
 	r.deploy("finalizeLevel=5")
 	r.moldau("cluster status", ", level 5")
 	r.moldau("config describe broker 1", "604800000")
+	r.expectPorts(LoadTopic, map[string]string{
+		"moldau-0": "9092 kafka: metadata(names) quorum, 9093 kafka: quorum, " + openNodeHTTPPort,
+	})
 	if _, brokers := r.metadata(client...); strings.Count(brokers, "/"+Zone) != 3 {
 		t.Errorf("the brokers are %s, want three in the rack %s", brokers, Zone)
 	}
@@ -246,9 +262,10 @@ func TestChartLifecycle(t *testing.T) {
 	}
 
 	t.Log("enable TLS and SCRAM")
-	r.Helm("uninstall", "moldau")
-	r.Await("pods", "{.items[*].metadata.name}", "")
-	r.deploy("tls.enabled=true,auth.enabled=true")
+	r.uninstall()
+	r.set = nil
+	r.rejects("allowDowntime=true", "--set "+chartOpen) // the volumes belong to an open cluster
+	r.deploy("tls.enabled=true,auth.enabled=true,networkPolicy.enabled=true")
 	r.moldau("topic list", LoadTopic)
 }
 
@@ -287,6 +304,8 @@ external: {type: NodePort, nodePort: %d, hosts: [%s, %[2]s, %[2]s]}
 	}
 	before := secrets()
 	r.chart, r.image = chartDir, r.CurrentImage(t)
+	r.rejects("allowDowntime=true", "--set networkPolicy.enabled=false")
+	r.set = []string{"networkPolicy.enabled=false"}
 	r.deploy()
 	if secrets() != before {
 		t.Error("the upgrade changed the generated secrets")
@@ -313,7 +332,7 @@ external: {type: NodePort, nodePort: %d, hosts: [%s, %[2]s, %[2]s]}
 	load.Check()
 
 	t.Log("uninstall and install")
-	r.Helm("uninstall", "moldau", "--wait", "--cascade=foreground")
+	r.uninstall()
 	r.deploy()
 	if got, _ := r.metadata(client...); got != id {
 		t.Errorf("got cluster %s, want %s", got, id)
@@ -336,7 +355,9 @@ func (r *chartRelease) checkServices(trusted *tls.Config, password string) {
 
 	r.moldau("acl add --allow moldau-connect --operation read --topic "+LoadTopic, "")
 	chartRequest(t, client, "PUT", url("connect", "8083/connectors/sink/config"), `{"connector.class":"http-sink","topics":"`+LoadTopic+`",
-		"http.api.url":"http://moldau-0.moldau-nodes`+domain+`9644/debug/pprof/symbol","key.converter":"string","value.converter":"string"}`, `"name":"sink"`)
+		"http.api.url":"http://moldau-0.moldau-nodes`+domain+`9644/debug/pprof/symbol",
+		"headers":"Authorization:Bearer `+r.Secret("moldau-metrics", "token")+`",
+		"key.converter":"string","value.converter":"string"}`, `"name":"sink"`)
 	chartRequest(t, client, "GET", url("connect", "8083/connectors/sink/offsets"), "", "kafka_offset")
 
 	chartRequest(t, client, "POST", url("sql", "8088/ksql"),
@@ -361,6 +382,7 @@ func TestChartDiscoversExternalAddresses(t *testing.T) {
 	r := newChartRelease(t)
 	port := chartNodePort()
 	r.image, r.values = r.CurrentImage(t), "{replicas: 1, controllers: 1, external: {allowUnauthenticated: true}}"
+	r.set = []string{chartOpen}
 	check := func(address, rack string) {
 		t.Helper()
 		if _, got := r.metadata(kgo.SeedBrokers(address), r.Outside().Dialer(nil)); got != address+"/"+rack {

@@ -42,8 +42,13 @@ func chartInstallCRDs(t *testing.T, n *Namespace) {
 	})
 }
 
-// render returns the manifests of a release without contacting the cluster.
+// render returns the manifests that an installation would create.
 func (r *chartRelease) render(name string, flags ...string) (string, error) {
+	return r.renderOffline(name, append(flags, "--dry-run=server")...)
+}
+
+// renderOffline returns the manifests of a release without contacting the cluster, as Argo CD does.
+func (r *chartRelease) renderOffline(name string, flags ...string) (string, error) {
 	return r.TryHelm(append(append([]string{"template", name, chartDir}, r.flags()...), flags...)...)
 }
 
@@ -52,7 +57,10 @@ func TestChartPassesLintAndServerValidation(t *testing.T) {
 	chartInstallCRDs(t, r.Namespace)
 	r.Kubectl("label", "namespace", r.Name, "pod-security.kubernetes.io/warn=restricted")
 	r.image = "example.com/moldau:1"
-	const secure, monitored = "tls: {enabled: true}\nauth: {enabled: true}\n", "metrics: {podMonitor: {enabled: true}, rules: {enabled: true}, labels: {release: a}}\n"
+	const secure = "tls: {enabled: true}\nauth: {enabled: true}\n"
+	const open = "tls: {enabled: false}\nauth: {enabled: false}\n"
+	const monitored = "metrics: {podMonitor: {enabled: true}, rules: {enabled: true}, labels: {release: a}}\n" +
+		"networkPolicy: {monitoring: [{namespaceSelector: {}}]}\n"
 	longest := strings.Repeat("n", 53)
 	for _, test := range []struct{ name, values, want string }{
 		{"moldau", "", "node.id=2"},
@@ -60,9 +68,10 @@ func TestChartPassesLintAndServerValidation(t *testing.T) {
 		{"single", "{replicas: 1, controllers: 1, podDisruptionBudget: {enabled: false}, rack: {enabled: false}}", "automountServiceAccountToken: false"},
 		{"large", "{replicas: 12, controllers: 5, rack: {label: kubernetes.io/hostname}, clusterDomain: corp.internal}", ".svc.corp.internal:9093"},
 		{"finalize", secure + "finalizeLevel: 3", "--level=3"},
-		{"services", chartServices + monitored, "kind: PodMonitor"},
+		{"services", open + chartServices + monitored, "kind: PodMonitor"},
 		{longest, secure + chartServices + monitored + "external: {type: LoadBalancer, domain: example.com}", "scheme: https"},
-		{"node-port", fmt.Sprintf("auth: {enabled: true}\nexternal: {type: NodePort, nodePort: %d}", chartNodePort()), "${kubernetes:address}"},
+		{"node-port", fmt.Sprintf("tls: {enabled: false}\nexternal: {type: NodePort, nodePort: %d}", chartNodePort()),
+			"${kubernetes:address}"},
 		{"balancer", secure + `external: {type: LoadBalancer, hosts: [a.example.com, 192.0.2.1, "2001:db8::1"], annotations: {a: "1"},
   loadBalancerClass: example.com/lb, loadBalancerSourceRanges: [192.0.2.0/24]}`, "EXTERNAL://[2001:db8::1]:9094"},
 		{"cert-manager", "tls: {enabled: true, certManager: {enabled: true}, extraHosts: [192.0.2.1]}\n" + chartServices, "selfSigned"},
@@ -73,7 +82,8 @@ func TestChartPassesLintAndServerValidation(t *testing.T) {
 			`dnsNames: ["example.com","*.example.com"]`},
 		{"fixed", secure + `external: {type: LoadBalancer, hosts: [a, a, a], externalTrafficPolicy: Local, bootstrap: {port: 9000},
   nodes: [{loadBalancerIP: 192.0.2.1}, {port: 9095, annotations: {a: b}}, {advertisedPort: 443}]}`, "EXTERNAL://a:443"},
-		{"policies", chartServices + monitored + "networkPolicy: {enabled: true, monitoring: [{namespaceSelector: {}}]}", "kind: NetworkPolicy"},
+		{"policies", chartServices + monitored, "kind: NetworkPolicy"},
+		{"token", monitored, `authorization: {credentials: {name: "token-moldau-metrics", key: token}}`},
 		{"rest", secure + "services: {rest: {enabled: true, config: {authentication.method: CERTIFICATE}}}", `"--allow=moldau-rest","--operation=all"`},
 		{"1st", "fullnameOverride: first", "name: first-nodes"},
 		{"numbers", `config: {log: {segment: {bytes: 1073741824}}, log.cleaner.min.cleanable.ratio: 0.5, log.cleanup.policy: [compact, delete]}`,
@@ -108,10 +118,13 @@ services: {connect: {enabled: true, env: [{name: A, value: b}], volumes: [{name:
 		}
 	}
 	r.values = ""
-	if manifests, err := r.render("moldau", "--kube-version=1.35.0"); err != nil || !strings.Contains(manifests, "MOLDAU_KUBERNETES_RACK_LABEL") {
+	r.set = []string{chartOpen}
+	manifests, err := r.renderOffline("moldau", "--kube-version=1.35.0")
+	if err != nil || !strings.Contains(manifests, "MOLDAU_KUBERNETES_RACK_LABEL") {
 		t.Errorf("without a cluster, the rack must not depend on the version: %v", err)
 	}
-	if manifests, err := r.render("moldau", "--kube-version=1.35.0", "--api-versions=apps/v1/StatefulSet"); err != nil || strings.Contains(manifests, "ClusterRole") {
+	manifests, err = r.renderOffline("moldau", "--kube-version=1.35.0", "--api-versions=apps/v1/StatefulSet")
+	if err != nil || strings.Contains(manifests, "ClusterRole") {
 		t.Errorf("Kubernetes 1.35 must not need a ClusterRole: %v", err)
 	}
 }
@@ -147,7 +160,7 @@ func chartManifests(t *testing.T, values, set string) []byte {
 	t.Helper()
 	peer.Heavy(t) // Helm is installed with Kubernetes
 	helm := exec.CommandContext(t.Context(), Program(t, "helm"), "template", "moldau", chartDir, "--values=-", "--kube-version=1.34.0",
-		"--set=image.repository=example.com/moldau,image.tag=v1,"+set)
+		"--set=image.repository=example.com/moldau,image.tag=v1,"+chartOpen, "--set="+set)
 	helm.Stdin = strings.NewReader(values)
 	manifests, err := helm.CombinedOutput()
 	if err != nil {
@@ -164,7 +177,7 @@ func TestChartGivesEachNodeTheReplicationPath(t *testing.T) {
 }
 
 func TestChartLetsEveryServiceReportItsHealth(t *testing.T) {
-	manifests := chartManifests(t, chartServices, "auth.enabled=true")
+	manifests := chartManifests(t, chartServices, "auth.enabled=true,auth.existingSecret=own")
 	for _, service := range []string{"registry", "connect", "console", "sql", "rest", "balancer", "mirror"} {
 		// Alter implies Describe.
 		if !regexp.MustCompile(`"--allow=moldau-` + service + `","--operation=(describe|alter)(,[a-z-]+)?","--cluster"`).Match(manifests) {
@@ -183,9 +196,14 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 		{"replicas: 2", "must not be less than controllers"},
 		{"config: {listeners: x}", "remove listeners from config"},
 		{"config: {log.retention.ms: 9223372036854775807}", "put it in quotes"},
-		{"tls: {certManager: {enabled: true}}", "require tls.enabled"},
-		{"auth: {existingSecret: a}", "require auth.enabled"},
-		{"external: {type: NodePort}", "requires auth.enabled"},
+		{"tls: {enabled: false, certManager: {enabled: true}}", "require tls.enabled"},
+		{"auth: {enabled: false, existingSecret: a}", "require auth.enabled"},
+		{"{auth: {enabled: false}, external: {type: NodePort}}", "requires auth.enabled"},
+		{"auth: {enabled: null}", "enabled"},
+		{"auth: {enabled: 'false'}", "enabled"},
+		{"networkPolicy:", "networkPolicy"},
+		{"{auth: {existingSecret: a}, networkPolicy: {enabled: false}, metrics: {podMonitor: {enabled: true}}}",
+			"set metrics.existingSecret"},
 		{"{auth: {enabled: true}, external: {type: NodePort, hosts: [a]}}", "one host for each node"},
 		{"{auth: {enabled: true}, tls: {enabled: true}, external: {type: NodePort}}", "must contain the external addresses"},
 		{"{auth: {enabled: true}, external: {type: LoadBalancer, hosts: [a, b, A]}}", "0 and 2 would both advertise a:9094"},
@@ -211,7 +229,7 @@ func TestChartRulesSelectOneCluster(t *testing.T) {
 	r := newChartRelease(t)
 	promtool := peer.Program(t, "promtool")
 	r.image, r.values = "example.com/moldau:1", "metrics: {podMonitor: {enabled: true}, rules: {enabled: true}}"
-	manifests, err := r.render("moldau", "--show-only=templates/monitoring.yaml")
+	manifests, err := r.renderOffline("moldau", "--set="+chartOpen, "--show-only=templates/monitoring.yaml")
 	must(t, err)
 	_, rule, _ := strings.Cut(manifests, "kind: PrometheusRule")
 	_, rules, _ := strings.Cut(rule, "\nspec:\n")

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,6 +22,11 @@ type composeService struct {
 	Environment map[string]string
 	Volumes     []struct{ Type, Source string }
 	Healthcheck struct{ Test []string }
+	NetworkMode string `json:"network_mode"`
+	Ports       []struct {
+		HostIP    string `json:"host_ip"`
+		Published string
+	}
 }
 
 // TestCompose validates the Compose file with Docker Compose. It then runs the file's Moldau containers
@@ -34,6 +40,7 @@ func TestCompose(t *testing.T) {
 	must(t, err)
 	var project struct{ Services map[string]composeService }
 	must(t, json.Unmarshal(out, &project))
+	checkPublishedPorts(t, project.Services)
 	image := n.CurrentImage(t)
 	var pods []string
 	for name, service := range project.Services {
@@ -73,6 +80,37 @@ func TestCompose(t *testing.T) {
 	_, brokers := (&chartRelease{t: t}).metadata(kgo.SeedBrokers("node1"+domain+"19092"), n.Dialer(nil))
 	if want := "127.0.0.1:19092/none 127.0.0.1:29092/none 127.0.0.1:39092/none"; brokers != want {
 		t.Errorf("clients on the host get the brokers %s, want %s", brokers, want)
+	}
+	const open = "kafka: metadata(names) quorum"
+	n.expectPorts("orders", map[string]string{
+		"node1":    "9092 " + open + ", 9093 kafka: quorum, " + openNodeHTTPPort + ", 19092 " + open,
+		"console":  "8080 http: " + statusPaths + " /api/clusters",
+		"registry": "8081 http: " + statusPaths + " /subjects(names)",
+		"connect":  "8083 http: " + statusPaths + " /connectors",
+		"sql":      "5433 unreachable, 8088 http: " + statusPaths + " /moldau/catalog(names)",
+		"balancer": "9090 http: " + statusPaths + " /kafkacruisecontrol/state",
+	})
+}
+
+// checkPublishedPorts checks that only the host itself can reach the cluster, which has no authentication.
+func checkPublishedPorts(t *testing.T, services map[string]composeService) {
+	var got []string
+	for name, service := range services {
+		if service.NetworkMode != "" {
+			t.Errorf("%s has the network mode %s", name, service.NetworkMode)
+		}
+		for _, port := range service.Ports {
+			if port.HostIP != "127.0.0.1" {
+				t.Errorf("%s publishes port %s on the address %q", name, port.Published, port.HostIP)
+			}
+			got = append(got, name+":"+port.Published)
+		}
+	}
+	slices.Sort(got)
+	const want = "connect:8083 console:8080 grafana:3000 node1:19092 node2:29092 node3:39092 prometheus:9090 " +
+		"pyroscope:4040 registry:8081 sql:8088"
+	if strings.Join(got, " ") != want {
+		t.Errorf("the published ports are %v, want %s", got, want)
 	}
 }
 

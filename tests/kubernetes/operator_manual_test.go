@@ -81,6 +81,13 @@ func operatorRunsServices(t *testing.T, o operated) {
 	const v2 = "application/vnd.kafka.v2+json"
 	chartRequestAs(t, client, v2, "POST", url("rest-0.demo-rest-pods", "8082/consumers/web"), `{"name":"a"}`, "200 ")
 	chartRequestAs(t, client, v2, "DELETE", url("rest-1.demo-rest-pods", "8082/consumers/web/instances/a"), "", "204 ")
+
+	ports := securedServicePorts("demo")
+	ports["demo-1"] = strings.Replace(securedNodePorts, "9644", "9094 kafka+tls: nothing, 9644", 1)
+	o.expectPorts("checked", ports)
+	system := &Namespace{Cluster: o.Cluster, Name: operatorNamespace, t: t}
+	active, _, _ := strings.Cut(system.Get("lease/moldau-operator", "{.spec.holderIdentity}"), "_")
+	system.expectPorts("checked", map[string]string{active: "8080 http: /metrics, 8081 http: /healthz /readyz"})
 }
 
 func operatorMonitorsAndPrunes(t *testing.T, o operated) {
@@ -91,10 +98,15 @@ func operatorMonitorsAndPrunes(t *testing.T, o operated) {
 	if rules := o.Get("prometheusrule/demo", "{..expr}"); !strings.Contains(rules, `{moldau_cluster="`+o.Name+`/demo"`) {
 		t.Errorf("the alerts are not limited to the cluster: %s", rules)
 	}
-	// This scrape uses the name and the CA of the PodMonitor.
-	config := o.tlsConfig()
-	config.ServerName = o.Get("podmonitor/demo-registry", "{..serverName}")
-	chartRequest(t, o.HTTP(config), "GET", o.Get("pod/demo-registry-0", "https://{.status.podIP}:8081/metrics"), "", "200 # HELP")
+	// These scrapes use the name, the CA and the token of the PodMonitor.
+	secret := func(path string) string {
+		const monitor = "podmonitor/demo-registry"
+		return o.Secret(o.Get(monitor, "{.."+path+".name}"), o.Get(monitor, "{.."+path+".key}"))
+	}
+	scraper := o.scraper(secret("credentials"), secret("ca.secret"))
+	registry := o.Get("podmonitor/demo-registry", "https://{..serverName}:8081/metrics")
+	chartRequest(t, scraper, "GET", registry, "", "moldau_scrape_reduced 0")
+	chartRequest(t, scraper, "GET", o.Get("pod/demo-1", "http://{.status.podIP}:9644/metrics"), "", `topic="checked"`)
 
 	before := o.processes()
 	o.merge(`{registry: null, connect: null, sql: null, rest: null, balancer: null, networkPolicy: null, monitoring: null, ` +

@@ -55,9 +55,11 @@ podDisruptionBudget:
   # Allows the eviction of one node, and of one pod of each service, at a time.
   enabled: true
 
+# In networkPolicy, tls and auth, enabled is true, false or auto. auto means true, but Helm stops if an existing cluster
+# does not have that protection yet. Argo CD and helm template cannot see the cluster, so they need true or false.
 networkPolicy:
   # Restricts incoming connections. The lists contain peers, such as {namespaceSelector: {matchLabels: {team: shop}}}.
-  enabled: false
+  enabled: auto
   # The clients of the brokers and the services. Empty allows all pods in the release's namespace.
   clients: []
   # The pods that scrape metrics. They also reach the services' APIs, which use the same ports.
@@ -65,7 +67,7 @@ networkPolicy:
 
 tls:
   # Encrypts all listeners except the nodes' metrics. By default, the chart generates a CA and certificates.
-  enabled: false
+  enabled: auto
   # Additional host names and IP addresses for the certificates.
   extraHosts: []
   # The validity of generated certificates. An upgrade in the last third of this time renews them.
@@ -81,7 +83,7 @@ tls:
 
 auth:
   # Requires SCRAM and enables ACLs. The chart creates the super user admin.
-  enabled: false
+  enabled: auto
   # Your own secret, with the keys admin-password and node-password, and NAME-password for each enabled service.
   # Passwords other than admin-password must not contain quotes or backslashes.
   existingSecret: ""
@@ -119,6 +121,9 @@ external:
   allowUnauthenticated: false
 
 metrics:
+  # Your own secret with the key token, which scrapes must send. Use at least 16 random characters.
+  # With auth.enabled and without auth.existingSecret, the chart generates a token.
+  existingSecret: ""
   # These objects require the Prometheus operator.
   podMonitor:
     enabled: false

@@ -39,6 +39,9 @@
 {{- if and $v.rack.enabled (eq $v.rack.source "pod") (not (has $v.rack.label (list "topology.kubernetes.io/zone" "topology.kubernetes.io/region"))) -}}
 {{- fail "Kubernetes copies only the zone and the region to a pod: set rack.source to node" -}}
 {{- end -}}
+{{- if and $v.auth.enabled $v.metrics.podMonitor.enabled (not (include "moldau.metricsSecret" .)) -}}
+{{- fail "Prometheus needs a token: create a secret with a random value in the key token, and set metrics.existingSecret" -}}
+{{- end -}}
 {{- if and $v.metrics.rules.enabled (not $v.metrics.podMonitor.enabled) -}}
 {{- fail "metrics.rules.enabled requires metrics.podMonitor.enabled, whose labels the rules use" -}}
 {{- end -}}

@@ -40,7 +40,7 @@ labels:
 
 {{/* The security protocol of all Kafka listeners. */}}
 {{- define "moldau.protocol" -}}
-{{ .Values.auth.enabled | ternary "SASL_" "" }}{{ .Values.tls.enabled | ternary "SSL" "PLAINTEXT" }}
+{{ if .Values.auth.enabled }}SASL_{{ end }}{{ if .Values.tls.enabled }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end -}}
 
 {{- define "moldau.authSecret" -}}

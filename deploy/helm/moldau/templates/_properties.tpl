@@ -83,5 +83,6 @@ Nested maps are flattened, because --set config.log.retention.hours=1 creates th
 {{- $_ = set $fixed "authorizer.class.name" "org.apache.kafka.metadata.authorizer.StandardAuthorizer" -}}
 {{- $_ = set $defaults "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256" -}}
 {{- end -}}
+{{- if include "moldau.metricsSecret" $ }}{{ $_ := set $defaults "moldau.http.metrics.token.file" "/etc/moldau/metrics-token/token" }}{{ end -}}
 {{- include "moldau.properties" (list $defaults $v.config $fixed) -}}
 {{- end -}}

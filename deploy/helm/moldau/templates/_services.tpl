@@ -7,14 +7,26 @@
 {{- define "moldau.serviceURL" -}}
 {{- $ := first . -}}
 {{- if (get $.Values.services (last .)).enabled -}}
-{{ $.Values.tls.enabled | ternary "https" "http" }}://{{ include "moldau.name" $ }}-{{ last . }}.{{ include "moldau.domain" $ }}:{{ include "moldau.servicePort" (last .) }}
+{{ include "moldau.scheme" $ }}://{{ include "moldau.name" $ }}-{{ last . }}.{{ include "moldau.domain" $ }}:{{ include "moldau.servicePort" (last .) }}
 {{- end -}}
+{{- end -}}
+
+{{/*
+"true" if the user's properties may give a service an identity. The arguments are the root context and the service's name.
+A service counts the chart's certificate as a credential, although only brokers with ssl.client.auth accept it as one.
+The chart waives the authentication of callers for that certificate, but never for the user's own credentials.
+*/}}
+{{- define "moldau.mayLendIdentity" -}}
+{{- $v := (first .).Values }}{{ $properties := dict -}}
+{{- include "moldau.flatten" (list $properties "" ((get $v.services (last .)).config | default dict)) -}}
+{{- $ownCredentials := regexMatch "(?i)sasl|password|user\\.info|bearer|keystore|@" (toJson $properties) -}}
+{{ if or $ownCredentials (regexMatch "(?i)client.{1,4}auth" (toJson (list $v.config $v.env))) }}true{{ end }}
 {{- end -}}
 
 {{/* The properties of a service. The arguments are the root context and the service's name. */}}
 {{- define "moldau.serviceProperties" -}}
 {{- $ := first . }}{{ $service := last . }}{{ $v := $.Values -}}
-{{- $fixed := dict "listeners" (printf "%s://0.0.0.0:%s" ($v.tls.enabled | ternary "https" "http") (include "moldau.servicePort" $service)) -}}
+{{- $fixed := dict "listeners" (printf "%s://0.0.0.0:%s" (include "moldau.scheme" $) (include "moldau.servicePort" $service)) -}}
 {{- $_ := set $fixed "security.protocol" (include "moldau.protocol" $) -}}
 {{- $defaults := dict }}{{ $password := printf "${dir:/etc/moldau/moldau-%s:password}" $service -}}
 {{- $registry := include "moldau.serviceURL" (list $ "registry") }}{{ $connect := include "moldau.serviceURL" (list $ "connect") -}}
@@ -26,7 +38,7 @@
   "moldau.console.sql.url" (include "moldau.serviceURL" (list $ "sql"))
   "moldau.console.balancer.url" (include "moldau.serviceURL" (list $ "balancer")) -}}
 {{- else if eq $service "rest" -}}
-{{- $peers := printf "%s://%s-rest-peers.%s:8082" ($v.tls.enabled | ternary "https" "http") (include "moldau.name" $) (include "moldau.domain" $) -}}
+{{- $peers := printf "%s://%s-rest-peers.%s:8082" (include "moldau.scheme" $) (include "moldau.name" $) (include "moldau.domain" $) -}}
 {{- $defaults = dict "schema.registry.url" $registry "moldau.rest.peers" $peers -}}
 {{- else if eq $service "sql" -}}
 {{- $defaults = dict "ksql.streams.state.dir" "/tmp/state" "ksql.schema.registry.url" $registry "ksql.connect.url" $connect -}}
@@ -40,16 +52,16 @@
 {{- $_ := set $fixed "ssl.keystore.location" "/etc/moldau/tls/tls-combined.pem" -}}
 {{- $_ = set $fixed "ssl.truststore.location" "/etc/moldau/tls/ca.crt" -}}
 {{- end -}}
-{{- /* Without authentication, the brokers do not identify a service by its certificate. */ -}}
-{{- if and $v.tls.enabled (not $v.auth.enabled) }}{{ $_ = set $defaults "authentication.method" "NONE" }}{{ end -}}
+{{- if and $v.tls.enabled (not $v.auth.enabled) (not (include "moldau.mayLendIdentity" .)) -}}
+{{- $_ = set $defaults "authentication.method" "NONE" -}}
+{{- end -}}
 {{- if $v.auth.enabled -}}
 {{- $_ := set $defaults "authentication.method" "BASIC" -}}
 {{- $_ = set $defaults "config.providers" "file,dir,env" -}}
 {{- $_ = set $fixed "sasl.mechanism" "SCRAM-SHA-512" -}}
 {{- $_ = set $fixed "sasl.jaas.config" (printf `org.apache.kafka.common.security.scram.ScramLoginModule required username="moldau-%s" password="%s";` $service $password) -}}
-{{- /* The nodes' metrics also name topics and groups without authentication. */ -}}
-{{- if $v.metrics.podMonitor.enabled }}{{ $_ = set $defaults "moldau.http.metrics.public" true }}{{ end -}}
 {{- end -}}
+{{- if include "moldau.metricsSecret" $ }}{{ $_ = set $defaults "moldau.http.metrics.token.file" "/etc/moldau/metrics-token/token" }}{{ end -}}
 {{- include "moldau.properties" (list $defaults ((get $v.services $service).config | default dict) $fixed) -}}
 {{- end -}}
 

@@ -8,7 +8,7 @@ metadata:
     # The volumes outlive the release, and they contain the users.
     helm.sh/resource-policy: keep
 data:
-  {{- range concat (list "admin" "node") (keys .Values.services | sortAlpha) }}
+  {{- range concat (list "admin" "node") (.Values.services | default dict | keys | sortAlpha) }}
   {{ . }}-password: {{ get $installed (print . "-password") | default (randAlphaNum 32 | b64enc) | quote }}
   {{- end }}
 {{- end }}

@@ -18,6 +18,9 @@ spec:
   podMetricsEndpoints:
     - port: {{ $node | ternary "metrics" "http" }}
       interval: {{ $metrics.podMonitor.interval }}
+      {{- with include "moldau.metricsSecret" $ }}
+      authorization: {credentials: {name: {{ quote . }}, key: token}}
+      {{- end }}
       {{- if and $.Values.tls.enabled (not $node) }}
       scheme: https
       tlsConfig:

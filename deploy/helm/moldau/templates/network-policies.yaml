@@ -1,4 +1,4 @@
-{{- $policy := .Values.networkPolicy | default dict }}
+{{- $policy := .Values.networkPolicy }}
 {{- if $policy.enabled }}
 {{- $release := dict "podSelector" (dict "matchLabels" (include "moldau.selector" . | fromYaml)) }}
 {{- $clients := prepend ($policy.clients | default (list (dict "podSelector" dict))) $release }}

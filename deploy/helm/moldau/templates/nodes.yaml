@@ -1,4 +1,6 @@
+{{- include "moldau.checkAuto" . }}
 {{- include "moldau.checkValues" . }}
+{{- include "moldau.checkGenerated" . }}
 {{- include "moldau.checkUpgrade" . }}
 {{- $v := .Values }}
 {{- $name := include "moldau.name" . }}
@@ -133,6 +135,9 @@ spec:
             {{- if include "moldau.externalTLSSecret" . }}
             - {name: external-listener-tls, mountPath: /etc/moldau/external-tls}
             {{- end }}
+            {{- if include "moldau.metricsSecret" . }}
+            - {name: moldau-metrics-token, mountPath: /etc/moldau/metrics-token}
+            {{- end }}
             {{- with $v.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}-nodes}}
@@ -145,6 +150,9 @@ spec:
         {{- end }}
         {{- with include "moldau.externalTLSSecret" . }}
         - {name: external-listener-tls, secret: {secretName: {{ quote . }}}}
+        {{- end }}
+        {{- with include "moldau.metricsSecret" . }}
+        - {name: moldau-metrics-token, secret: {secretName: {{ quote . }}, items: [{key: token, path: token}]}}
         {{- end }}
         {{- with $v.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:

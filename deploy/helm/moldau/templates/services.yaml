@@ -23,7 +23,7 @@ spec:
 {{- $own := get $v.services $service }}
 {{- $user := print "moldau-" $service }}
 {{- $port := include "moldau.servicePort" $service }}
-{{- $scheme := $v.tls.enabled | ternary "HTTPS" "HTTP" }}
+{{- $scheme := include "moldau.scheme" $ | upper }}
 {{- $resources := $own.resources | default (dict "requests" (dict "cpu" "50m" "memory" "128Mi") "limits" (dict "memory" "1Gi")) }}
 {{- $properties := include "moldau.serviceProperties" (list $ $service) }}
 {{- $config := dict }}
@@ -144,6 +144,7 @@ spec:
           args: {{ toJson $args }}
           env:
             {{- include "moldau.clientEnv" (list $ "node") | nindent 12 }}
+            - {name: MOLDAU_SERVICE_USER, value: {{ $user }}}
           resources: {{ toJson $resources }}
           volumeMounts:
             - {name: node, mountPath: /etc/moldau/node}
@@ -179,6 +180,9 @@ spec:
             {{- if $v.auth.enabled }}
             - {name: password, mountPath: /etc/moldau/{{ $user }}}
             {{- end }}
+            {{- if include "moldau.metricsSecret" $ }}
+            - {name: moldau-metrics-token, mountPath: /etc/moldau/metrics-token}
+            {{- end }}
             {{- with $own.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}-{{ $service }}}}
@@ -189,6 +193,9 @@ spec:
         {{- if $v.auth.enabled }}
         {{- include "moldau.passwordVolume" (list $ "node" "node-password") | nindent 8 }}
         {{- include "moldau.passwordVolume" (list $ "password" (print $service "-password")) | nindent 8 }}
+        {{- end }}
+        {{- with include "moldau.metricsSecret" $ }}
+        - {name: moldau-metrics-token, secret: {secretName: {{ quote . }}, items: [{key: token, path: token}]}}
         {{- end }}
         {{- with $own.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
 {{- end }}

@@ -123,12 +123,15 @@ func (c *Cluster) acls(s Service) []resource.ACLRule {
 }
 
 // Credentials returns the content of the CredentialsSecret. It keeps the stored passwords, generates
-// those that the services need, and derives the files that pods mount.
+// the metrics token and the services' passwords, and derives the files that pods mount.
 func (c *Cluster) Credentials(stored map[string][]byte, generate func() string) map[string][]byte {
 	data := maps.Clone(stored)
 	login := func(user, password string) []byte { return []byte("sasl.jaas.config=" + JAAS(user, password) + "\n") }
 	if len(data) == 0 {
 		data = map[string][]byte{KeyPassword: []byte(generate()), KeyNodeLogin: login(NodeUser, generate())}
+	}
+	if len(data[keyToken]) == 0 {
+		data[keyToken] = []byte(generate())
 	}
 	for _, s := range c.Enabled() {
 		a := account(s.Name)

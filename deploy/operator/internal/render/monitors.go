@@ -6,12 +6,33 @@ import (
 	"regexp"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 )
 
 // MonitoringAPI is the API version of the Prometheus operator's resources.
 const MonitoringAPI = "monitoring.coreos.com/v1"
+
+// The file with the token that a scrape must send, and the property that names it.
+const (
+	tokenFile     = credentialsDir + "/" + keyToken
+	tokenProperty = "moldau.http.metrics.token.file"
+)
+
+// requireToken gives the pod of a node the metrics token, unless the spec names another file.
+func (c *Cluster) requireToken(pod *corev1.Pod, n Node) {
+	if _, own := c.properties(n)[tokenProperty]; own {
+		return
+	}
+	for _, volume := range pod.Spec.Volumes {
+		if volume.Name == "credentials" {
+			volume.Secret.Items = append(volume.Secret.Items, corev1.KeyToPath{Key: keyToken, Path: keyToken})
+		}
+	}
+	container := &pod.Spec.Containers[0]
+	container.Args = append(container.Args, "--set="+tokenProperty+"="+tokenFile)
+}
 
 type fields = map[string]any
 
@@ -39,6 +60,7 @@ func (c *Cluster) scope() string { return c.Namespace + "/" + c.Cluster }
 
 func (c *Cluster) podMonitor(name, component, job string, endpoint fields) *unstructured.Unstructured {
 	endpoint["interval"] = cmp.Or(c.Spec.Monitoring.Interval, "30s")
+	endpoint["authorization"] = fields{"credentials": fields{"name": c.CredentialsSecret(), "key": keyToken}}
 	// The alerts and dashboards expect these job names, and an instance that survives a restart.
 	endpoint["relabelings"] = []any{
 		fields{"action": "replace", "targetLabel": "job", "replacement": job},

@@ -68,6 +68,7 @@ const (
 	KeyRack        = "rack"
 	KeyNodeAddress = "address"
 	KeyIssuer      = "issuer.json"
+	keyToken       = "metrics-token"
 )
 
 // Names derives the names of a cluster's objects and hosts.

@@ -38,6 +38,8 @@ func (c *Cluster) Pod(n Node, d Discovery, suffix string) *corev1.Pod {
 	// These settings matter only until the node has started, so they are no reason to restart a node.
 	avoidHosts(&pod.Spec, c.poolSelector(n), c.Selector(ComponentNode))
 	allowSlowStart(container)
+	// An upgrade of the operator must not restart nodes, so a running node gets the token with its next image.
+	c.requireToken(pod, n)
 	name, value := d.property(c, n.ID)
 	container.Args = append(container.Args, "--set="+name+"="+value)
 	if !d.Formed {

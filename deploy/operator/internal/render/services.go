@@ -108,7 +108,7 @@ func (c *Cluster) BudgetOf(s Service) *policyv1.PodDisruptionBudget {
 // StatefulSet returns the instances of a service. An instance reads the CA certificates for its broker
 // connections and its password at startup, so it restarts when they change. account is from AccountDigest.
 func (c *Cluster) StatefulSet(s Service, trusted []byte, account string) *appsv1.StatefulSet {
-	t := c.template(s.Name, s.Pod, cmp.Or(s.Image, c.Spec.Image), loginKey(s.Name))
+	t := c.template(s.Name, s.Pod, cmp.Or(s.Image, c.Spec.Image), loginKey(s.Name), keyToken)
 	t.Annotations[AnnotationTLS] = Digest(trusted)
 	t.Annotations[AnnotationAccount] = account
 	t.Spec.TopologySpreadConstraints = c.spread(s.Pod, c.Selector(s.Name))
@@ -153,9 +153,7 @@ func (c *Cluster) serviceProperties(s Service) map[string]string {
 		p["moldau.rest.peers"] = fmt.Sprintf("https://%s:%d", c.host(c.headless(s)), s.port)
 		link("schema.registry.url", registry)
 	}
-	if c.Spec.Monitoring != nil { // the nodes' metrics also name topics and groups without authentication
-		p["moldau.http.metrics.public"] = "true"
-	}
+	p[tokenProperty] = tokenFile
 	for name, value := range s.Config {
 		p[name] = value.Text
 	}

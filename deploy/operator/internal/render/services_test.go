@@ -50,6 +50,36 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
+func TestMetricsNeedTheToken(t *testing.T) {
+	c := valid(t, base+"registry: {}\nmonitoring: {alerts: false}")
+	old := map[string][]byte{KeyPassword: []byte("a"), KeyNodeLogin: []byte("b")}
+	if len(c.Credentials(old, rand.Text)[keyToken]) == 0 {
+		t.Error("an existing cluster gets no token")
+	}
+	node := c.Pod(c.Wanted[1], Discovery{}, "a")
+	for _, spec := range []corev1.PodSpec{node.Spec, c.StatefulSet(c.Enabled()[0], nil, "").Spec.Template.Spec} {
+		args := strings.Join(spec.Containers[0].Args, " ")
+		const want = "token.file=/etc/moldau/credentials/metrics-token"
+		if !strings.Contains(args, want) || strings.Contains(args, "public") {
+			t.Errorf("got the arguments %s", args)
+		}
+		if items := fmt.Sprint(spec.Volumes[1].Secret.Items); !strings.Contains(items, "metrics-token") {
+			t.Errorf("the pod mounts only %s", items)
+		}
+	}
+	if strings.Contains(fmt.Sprint(c.stablePod(c.Wanted[1])), "metrics-token") {
+		t.Error("the token would restart the nodes of an earlier operator")
+	}
+	monitors, err := c.Monitors(nil)
+	if got := strings.Count(fmt.Sprint(monitors[0], monitors[1]), "key:metrics-token name:demo-credentials"); got != 2 {
+		t.Errorf("%d monitors send the token: %v", got, err)
+	}
+	own := valid(t, base+"config: {moldau.http.metrics.token.file: /mnt/token}")
+	if strings.Contains(fmt.Sprint(own.Pod(own.Wanted[1], Discovery{}, "a")), "metrics-token") {
+		t.Error("the operator's token replaces the file of the spec")
+	}
+}
+
 func TestPodsAvoidEachOthersHosts(t *testing.T) {
 	c := valid(t, strings.Replace(base, "storage:", "pod: {affinity: {podAntiAffinity: {}}}, storage:", 1)+"connect: {}")
 	pod := c.Pod(c.Wanted[1], Discovery{}, "a")
