@@ -101,6 +101,7 @@ The arguments are the service's name and its flattened properties.
 - [--operation=describe, --cluster]
 {{- if $checksCallers }}
 - ["--operation=read,write,describe-configs", "--topic=*"]
+- [--operation=describe-configs, --cluster]
 {{- end }}
 {{- else if eq $service "rest" }}
 - [--operation=describe, --cluster]

@@ -99,6 +99,7 @@ func (c *Cluster) acls(s Service) []resource.ACLRule {
 		add("topic", s.value("ksql.logging.processing.topic.name", id+"ksql_processing_log"), "All")
 		if checked {
 			add("topic", "*", "Read", "Write", "DescribeConfigs")
+			add("cluster", "", "DescribeConfigs") // shows the super users among the owners of queries
 		}
 	case rest:
 		if passwordFile && checked {
