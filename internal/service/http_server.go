@@ -247,7 +247,9 @@ func (f *httpServer) handle(w http.ResponseWriter, r *http.Request) {
 	}
 	r = stripPrefix(r, f.prefix) // before authentication, which depends on the path
 	seen := f.traffic.begin(w)
-	r = r.WithContext(context.WithValue(r.Context(), auditKey{}, &seen.note)) // a copy, because the server still needs the original body
+	ctx, memory := f.host.withMemory(context.WithValue(r.Context(), auditKey{}, &seen.note), seen)
+	defer memory.release()
+	r = r.WithContext(ctx) // a copy, because the server still needs the original body
 	if r.Body != http.NoBody && !f.host.def.Streaming {
 		r.Body = http.MaxBytesReader(seen, r.Body, cmp.Or(f.host.def.BodyBytesMax, bodyBytesMax))
 	}

@@ -3,7 +3,6 @@ package rest
 import (
 	"cmp"
 	"encoding/json"
-	"io"
 	"net/http"
 
 	"github.com/moldau/moldau/balancer/internal/engine"
@@ -104,12 +103,12 @@ func (s *server) execute(r *http.Request) (any, error) {
 		return nil, err
 	}
 	var seen struct{ Kind policy.Kind }
-	data, err := io.ReadAll(r.Body)
+	data, err := service.ReadJSON(r)
 	if err == nil {
 		err = service.DecodeBody(data, &seen, service.FirstValue)
 	}
 	if err != nil {
-		return nil, badRequest("invalid request body: %v", err)
+		return nil, &statusError{service.StatusOf(err, http.StatusBadRequest), "invalid request body: " + err.Error()}
 	}
 	if _, err := s.engine.State(r.Context()); err != nil {
 		return nil, err

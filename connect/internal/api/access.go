@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"maps"
 	"net/http"
@@ -33,10 +34,14 @@ func anyCaller(h handler) admission {
 
 // read decodes a JSON request body, and leaves the same bytes for a forwarded request.
 func read(r *http.Request, into any) error {
-	data, err := io.ReadAll(r.Body)
+	data, err := service.ReadJSON(r)
 	if err == nil {
 		r.Body = io.NopCloser(bytes.NewReader(data))
 		err = service.DecodeBody(data, into, service.FirstValue)
+	}
+	limit, isLimit := errors.AsType[*service.LimitError](err)
+	if isLimit {
+		return statusError(limit.Status, "%v", err)
 	}
 	if err != nil {
 		return statusError(http.StatusBadRequest, "invalid request body: %v", err)

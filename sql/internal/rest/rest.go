@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/entity"
+	"github.com/moldau/moldau/sql/internal/parser"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )
 
@@ -152,11 +152,10 @@ type request struct {
 }
 
 func readBody(w http.ResponseWriter, r *http.Request, into any) error {
-	data, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bodyBytesMax))
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return &requestError{http.StatusRequestEntityTooLarge, fmt.Errorf("the request is larger than %d MiB", bodyBytesMax>>20)}
-	} else if err != nil {
-		return &requestError{http.StatusBadRequest, err}
+	r.Body = http.MaxBytesReader(w, r.Body, bodyBytesMax)
+	data, err := service.ReadJSON(r)
+	if err != nil {
+		return &requestError{service.StatusOf(err, http.StatusBadRequest), err}
 	}
 	return decode(string(data), into)
 }
@@ -194,9 +193,22 @@ func (a *api) session(ctx context.Context, req *request) (*engine.Session, error
 	return s, a.engine.Await(ctx, *req.Sequence)
 }
 
+// chargeScript charges the syntax trees of a script, which are all held until its last statement has run.
+func chargeScript(ctx context.Context, script string) error {
+	err := service.Charge(ctx, parser.TreeBytes(script))
+	if err != nil {
+		return &requestError{service.StatusOf(err, http.StatusInternalServerError), err}
+	}
+	return nil
+}
+
 // parse returns the session and the statements of a request.
 func (a *api) parse(ctx context.Context, req *request) (*engine.Session, []engine.Statement, error) {
 	s, err := a.session(ctx, req)
+	if err != nil {
+		return nil, nil, err
+	}
+	err = chargeScript(ctx, req.KSQL+req.SQL)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -28,7 +28,7 @@ func (a *api) script(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	s := a.engine.NewSession()
-	var errs []error
+	errs := []error{chargeScript(r.Context(), req.Text)}
 	for _, name := range slices.Sorted(maps.Keys(req.Properties)) {
 		errs = append(errs, s.Set(name, req.Properties[name]))
 	}
