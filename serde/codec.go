@@ -13,6 +13,7 @@ type Codec struct {
 	schema     schema.Schema
 	format     format
 	unwritable error // see CheckWritable
+	textBytes  int   // of the schema and its references; set by a Registry
 }
 
 // format is the interface that each schema type implements.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -33,7 +34,8 @@ type Config struct {
 	// settings. Its Timeout applies to each request and defaults to 10 seconds.
 	HTTP *http.Client
 
-	// CodecsMax is the maximum number of cached schemas. The default is 1000.
+	// CodecsMax is the maximum number of cached schemas. By default, the cache holds up to 1000
+	// schemas, and up to 8 MiB of their text.
 	CodecsMax int
 
 	// IgnoreRules permits writing with schemas whose rules this package cannot run. See ErrRules.
@@ -46,7 +48,8 @@ const requestTimeout = 10 * time.Second
 // Registry is a client for the REST API of a schema registry. The schema of an id never changes, so
 // the client fetches it once and caches it. A Registry is safe for concurrent use.
 type Registry struct {
-	config Config
+	config       Config
+	textBytesMax int
 
 	mu     sync.Mutex
 	codecs map[ID]*lookup
@@ -57,6 +60,8 @@ type lookup struct {
 	done  chan struct{}
 	codec *Codec
 	err   error
+
+	textBytes int // 0 until the fetch is complete; guarded by Registry.mu
 }
 
 // NewRegistry returns a registry client. It does not send any request.
@@ -79,10 +84,12 @@ func NewRegistry(c Config) (*Registry, error) {
 		bounded.Timeout = requestTimeout
 		c.HTTP = &bounded
 	}
+	textBytesMax := math.MaxInt
 	if c.CodecsMax <= 0 {
 		c.CodecsMax = 1000
+		textBytesMax = 8 << 20 // a codec takes 10 to 40 times as much memory as its text
 	}
-	return &Registry{config: c, codecs: make(map[ID]*lookup)}, nil
+	return &Registry{config: c, textBytesMax: textBytesMax, codecs: make(map[ID]*lookup)}, nil
 }
 
 // Error is an error response from the registry.
@@ -114,11 +121,14 @@ func (r *Registry) Codec(ctx context.Context, id ID) (*Codec, error) {
 	r.mu.Unlock()
 	if fetches {
 		l.codec, l.err = r.fetch(ctx, id)
+		r.mu.Lock()
 		if l.err != nil { // the next caller retries
-			r.mu.Lock()
 			delete(r.codecs, id)
-			r.mu.Unlock()
+		} else {
+			l.textBytes = l.codec.textBytes
+			r.evictText(id)
 		}
+		r.mu.Unlock()
 		close(l.done)
 	}
 	select {
@@ -140,6 +150,20 @@ func (r *Registry) evict() {
 			return
 		}
 		delete(r.codecs, id)
+	}
+}
+
+// evictText evicts arbitrary entries, except for one, until the texts fit into the cache.
+func (r *Registry) evictText(keep ID) {
+	bytes := 0
+	for _, l := range r.codecs {
+		bytes += l.textBytes
+	}
+	for id, l := range r.codecs {
+		if bytes > r.textBytesMax && id != keep && l.textBytes > 0 {
+			bytes -= l.textBytes
+			delete(r.codecs, id)
+		}
 	}
 }
 
@@ -201,6 +225,10 @@ func (r *Registry) codec(ctx context.Context, a *schemaResponse) (*Codec, error)
 		return nil, err
 	}
 	codec.unwritable = r.CheckRules(a.Rules)
+	codec.textBytes = len(a.Schema)
+	for _, source := range sources {
+		codec.textBytes += len(source.Text)
+	}
 	return codec, nil
 }
 

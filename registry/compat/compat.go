@@ -33,10 +33,12 @@ var Levels = [...]Level{None, Backward, BackwardTransitive, Forward, ForwardTran
 // Valid reports whether l is a known level.
 func (l Level) Valid() bool { return slices.Contains(Levels[:], l) }
 
-func (l Level) transitive() bool { return strings.HasSuffix(string(l), "_TRANSITIVE") }
-func (l Level) backward() bool   { return strings.HasPrefix(string(l), "BACKWARD") }
-func (l Level) forward() bool    { return strings.HasPrefix(string(l), "FORWARD") }
-func (l Level) full() bool       { return strings.HasPrefix(string(l), "FULL") }
+// Transitive reports whether l checks every earlier version.
+func (l Level) Transitive() bool { return strings.HasSuffix(string(l), "_TRANSITIVE") }
+
+func (l Level) backward() bool { return strings.HasPrefix(string(l), "BACKWARD") }
+func (l Level) forward() bool  { return strings.HasPrefix(string(l), "FORWARD") }
+func (l Level) full() bool     { return strings.HasPrefix(string(l), "FULL") }
 
 // Place is the location of a problem in one of the two schemas. Text describes the element at that
 // location, or is "" if there is none.
@@ -89,7 +91,7 @@ func check(level Level, newer schema.Schema, olders []schema.Schema, lenient boo
 		for p := range problems {
 			problems[p].Older = i
 		}
-		if len(problems) > 0 || !level.transitive() {
+		if len(problems) > 0 || !level.Transitive() {
 			return problems
 		}
 	}

@@ -245,6 +245,10 @@ func (a *api) serve(change bool, response func(http.ResponseWriter, *call) (any,
 		if err == nil {
 			result, err = response(w, c)
 		}
+		list, isList := result.(entityList)
+		if isList && err == nil {
+			err = list.write(w)
+		}
 		switch {
 		case errors.Is(err, errResponded):
 		case err != nil:
@@ -270,7 +274,7 @@ func (c *call) admit(kind string) error {
 		return nil // most requests have no body, and reading it would still allocate a buffer
 	}
 	var err error
-	c.body, err = io.ReadAll(c.Body)
+	c.body, err = service.ReadJSON(c.Request)
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
 		return &store.Error{Code: 42209, Message: fmt.Sprintf("Register operation failed because schema is too large: the request exceeds %d bytes", large.Limit)}
@@ -492,8 +496,11 @@ type rawText string
 func (a *api) fail(w http.ResponseWriter, err error) {
 	var known *store.Error
 	var denied *service.DeniedError
+	var limit *service.LimitError
 	if errors.As(err, &denied) {
 		known = &store.Error{Code: notAuthorized, Message: denied.Error()}
+	} else if errors.As(err, &limit) {
+		known = &store.Error{Code: limit.Status, Message: limit.Message}
 	} else if !errors.As(err, &known) {
 		a.Logger.Warn("a request failed", "error", err)
 		known = &store.Error{Code: 50001, Message: "Error in the backend data store: " + err.Error()}

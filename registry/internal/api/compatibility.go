@@ -41,7 +41,11 @@ func (c *call) check(olders []*store.Schema) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	messages, err := c.api.Store.Check(candidate, olders)
+	var messages []string
+	err = c.parsing(c.api.Store.CheckBytes(&candidate, olders), func() (err error) {
+		messages, err = c.api.Store.Check(candidate, olders)
+		return err
+	})
 	var storeErr *store.Error
 	if c.on("verbose") && errors.As(err, &storeErr) && storeErr.Code == 42201 {
 		messages, err = []string{storeErr.Message}, nil

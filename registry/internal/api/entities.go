@@ -60,24 +60,35 @@ func (c *call) entity(one *store.Schema) (*entity, error) {
 		Subject: one.Subject, Version: one.Version, ID: one.ID, GUID: one.GUID.String(), Type: one.Type, References: one.References,
 		Metadata: one.Metadata, Rules: one.Rules, Schema: one.Text, Timestamp: one.Timestamp, Deleted: one.Deleted,
 	}
-	if format := c.query().Get("format"); format != "" {
-		parsed, err := c.api.Store.Parsed(one)
+	if c.query().Get("format") != "" || c.query().Has("findTags") {
+		textBytes := c.api.Store.TextBytes(one.Subject, one.Text, one.References)
+		err := c.parsing(textBytes, func() error { return c.addParsed(e, one) })
 		if err != nil {
 			return nil, err
 		}
-		e.Schema = parsed.Format(format)
-	}
-	if wanted := c.query()["findTags"]; len(wanted) > 0 {
-		parsed, err := c.api.Store.Parsed(one)
-		if err != nil {
-			return nil, err
-		}
-		e.Tags = slices.DeleteFunc(schema.TagsOf(parsed), func(t schema.Tagged) bool {
-			return !slices.Contains(wanted, "*") && !slices.ContainsFunc(t.Tags, func(tag string) bool { return slices.Contains(wanted, tag) })
-		})
 	}
 	if c.query().Get("referenceFormat") == "qualified" {
 		e.References = one.Qualified()
 	}
 	return e, nil
+}
+
+// addParsed sets the fields of an entity that need the parsed schema.
+func (c *call) addParsed(e *entity, one *store.Schema) error {
+	parsed, err := c.api.Store.Parsed(one)
+	if err != nil {
+		return err
+	}
+	format := c.query().Get("format")
+	if format != "" {
+		e.Schema = parsed.Format(format)
+	}
+	wanted := c.query()["findTags"]
+	if len(wanted) > 0 {
+		isWanted := func(tag string) bool { return slices.Contains(wanted, tag) }
+		e.Tags = slices.DeleteFunc(schema.TagsOf(parsed), func(t schema.Tagged) bool {
+			return !isWanted("*") && !slices.ContainsFunc(t.Tags, isWanted)
+		})
+	}
+	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"net/http"
 	"strconv"
@@ -69,7 +68,9 @@ func (a *api) forward(w http.ResponseWriter, c *call, leader string) error {
 			a.Logger.Warn("this instance has not read a forwarded change yet", "position", position, "error", err)
 		}
 	}
-	maps.Copy(w.Header(), http.Header{"Content-Type": resp.Header.Values("Content-Type")})
+	for _, name := range []string{"Content-Type", "Retry-After"} {
+		w.Header()[name] = resp.Header.Values(name)
+	}
 	w.WriteHeader(resp.StatusCode)
 	_, _ = w.Write(response) // fails only if the client has disconnected
 	return errResponded

@@ -33,14 +33,7 @@ func listSchemas(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := make([]*entity, len(listed))
-	for i, l := range listed {
-		if out[i], err = c.entity(l.Schema); err != nil {
-			return nil, err
-		}
-		out[i].Aliases = l.Aliases
-	}
-	return out, nil
+	return entityList{c, listed}, nil
 }
 
 func hasRule(rules *schema.RuleSet, kind string) bool {

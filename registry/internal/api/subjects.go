@@ -32,7 +32,11 @@ func lookUp(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := c.api.Store.FindAnywhere(candidate, c.on("deleted"))
+	var found *store.Schema
+	err = c.parsing(c.api.Store.CheckBytes(&candidate, nil), func() (err error) {
+		found, err = c.api.Store.FindAnywhere(candidate, c.on("deleted"))
+		return err
+	})
 	if err == nil {
 		found, err = c.visible(found)
 	}

@@ -134,7 +134,11 @@ func registered(c *call) (any, error) {
 	if len(candidate.Text) > lookUpBytesMax {
 		return nil, nil
 	}
-	found, err := c.api.Store.Registered(candidate)
+	var found *store.Schema
+	err = c.parsing(c.api.Store.CheckBytes(&candidate, nil), func() (err error) {
+		found, err = c.api.Store.Registered(candidate)
+		return err
+	})
 	if found == nil || err != nil {
 		return nil, err
 	}
@@ -157,7 +161,11 @@ func (c *call) register(candidate store.Candidate) (any, error) {
 	for range triesMax {
 		var one *store.Schema
 		err := c.api.Core.Change(c.Context(), func() (records []store.Record, err error) {
-			one, records, err = c.api.Store.Register(candidate, c.on("force"))
+			olders := c.api.Store.Versions(candidate.Subject, store.Live)
+			err = c.parsing(c.api.Store.CheckBytes(&candidate, olders), func() (err error) {
+				one, records, err = c.api.Store.Register(candidate, c.on("force"))
+				return err
+			})
 			return records, err
 		})
 		if err != nil {

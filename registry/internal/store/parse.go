@@ -100,15 +100,43 @@ func (s *Store) reference(subject string, r schema.Reference, deleted bool) (*Sc
 	return one, nil
 }
 
-// parse parses a schema text together with its references.
-func (s *Store) parse(subject string, kind schema.Type, text string, references []schema.Reference, strict bool) (schema.Schema, error) {
-	sources, err := schema.Resolve(qualified(subject, references), func(r schema.Reference) (string, []schema.Reference, error) {
-		one, err := s.reference(subject, r, !strict)
+// sources returns the texts of the direct and transitive references of a subject's schema.
+func (s *Store) sources(subject string, references []schema.Reference, deleted bool) ([]schema.Source, error) {
+	return schema.Resolve(qualified(subject, references), func(r schema.Reference) (string, []schema.Reference, error) {
+		one, err := s.reference(subject, r, deleted)
 		if err != nil {
 			return "", nil, err
 		}
 		return one.Text, qualified(one.Subject, one.References), nil
 	})
+}
+
+// TextBytes returns the size of a schema's text together with its references.
+func (s *Store) TextBytes(subject, text string, references []schema.Reference) int {
+	bytes := len(text)
+	if len(references) == 0 {
+		return bytes
+	}
+	sources, _ := s.sources(subject, references, true) // parsing reports the error
+	for _, source := range sources {
+		bytes += len(source.Text)
+	}
+	return bytes
+}
+
+// CheckBytes returns the largest amount of text that a check of a candidate holds in parsed form: the candidate
+// and one older version.
+func (s *Store) CheckBytes(c *Candidate, olders []*Schema) int {
+	largest := 0
+	for _, old := range olders {
+		largest = max(largest, s.TextBytes(old.Subject, old.Text, old.References))
+	}
+	return s.TextBytes(c.Subject, c.Text, c.References) + largest
+}
+
+// parse parses a schema text together with its references.
+func (s *Store) parse(subject string, kind schema.Type, text string, references []schema.Reference, strict bool) (schema.Schema, error) {
+	sources, err := s.sources(subject, references, !strict)
 	if err != nil {
 		return nil, err
 	}

@@ -255,7 +255,7 @@ func (s *Store) incompatibilities(config *Config, p *prepared, olders []*Schema)
 }
 
 // unreadableBy returns the compatibility problems between a candidate and older versions at the
-// given level.
+// given level. It parses only the versions that the level needs, one at a time.
 func (s *Store) unreadableBy(level compat.Level, config *Config, p *prepared, olders []*Schema) []string {
 	group := func(m *schema.Metadata) string {
 		if m == nil {
@@ -263,9 +263,11 @@ func (s *Store) unreadableBy(level compat.Level, config *Config, p *prepared, ol
 		}
 		return m.Properties[config.CompatibilityGroup]
 	}
-	var parsed []schema.Schema
-	var versions []int
-	for _, old := range olders {
+	check := compat.Check
+	if config.CompatibilityPolicy == "LENIENT" {
+		check = compat.CheckLenient
+	}
+	for _, old := range slices.Backward(olders) {
 		if config.CompatibilityGroup != "" && group(p.Metadata) != group(old.Metadata) {
 			continue
 		}
@@ -273,11 +275,11 @@ func (s *Store) unreadableBy(level compat.Level, config *Config, p *prepared, ol
 		if err != nil { // accepted by an older registry, but cannot be compared
 			continue
 		}
-		parsed, versions = append(parsed, one), append(versions, int(old.Version))
+		parsed := []schema.Schema{one}
+		problems := check(level, p.parsed, parsed)
+		if len(problems) > 0 || !level.Transitive() {
+			return compat.Messages(problems, parsed, []int{int(old.Version)})
+		}
 	}
-	check := compat.Check
-	if config.CompatibilityPolicy == "LENIENT" {
-		check = compat.CheckLenient
-	}
-	return compat.Messages(check(level, p.parsed, parsed), parsed, versions)
+	return nil
 }
