@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,16 +29,17 @@ func ReadCluster(ctx context.Context, client *kgo.Client) (*Facts, error) {
 	for _, t := range topics.Sorted() {
 		f.Topics[t.Topic] = Topic{Partitions: len(t.Partitions), Internal: t.IsInternal}
 	}
-	listed, listErr := groups.Admin.ListGroups(ctx)
-	described, describeErr := groups.Describe(ctx, listed.Groups()...)
-	groups.ReadOffsets(ctx, described)
-	if err := cmp.Or(listErr, describeErr); err != nil {
-		f.Gaps = append(f.Gaps, Gap{"groups", reason(err)})
-	}
-	for _, name := range listed.Groups() {
-		if d := described[name]; !errors.Is(d.Err, kerr.GroupIDNotFound) {
-			f.Groups = append(f.Groups, NewGroup(d))
+	listed, err := groups.Admin.ListGroups(ctx)
+	for described, describeErr := range groups.ReadPieces(ctx, listed.Groups()) {
+		err = cmp.Or(err, describeErr)
+		for _, name := range slices.Sorted(maps.Keys(described)) {
+			if !errors.Is(described[name].Err, kerr.GroupIDNotFound) {
+				f.Groups = append(f.Groups, NewGroup(described[name]))
+			}
 		}
+	}
+	if err != nil {
+		f.Gaps = append(f.Gaps, Gap{"groups", reason(err)})
 	}
 	return f, nil
 }

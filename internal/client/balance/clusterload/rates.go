@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
 	"github.com/moldau/moldau/internal/client/balance"
 )
 
@@ -116,10 +117,7 @@ func (s *Sample) readGroups(ctx context.Context, client *kgo.Client) {
 			groups = append(groups, g.Group)
 		}
 	}
-	if len(groups) == 0 {
-		return
-	}
-	for _, group := range adm.FetchManyOffsets(ctx, groups...) { //det:ok the loop only counts
+	for _, group := range groupinfo.Committed(ctx, adm, groups) {
 		group.Fetched.Each(func(o kadm.OffsetResponse) {
 			if i, ok := s.index[key{o.Topic, o.Partition}]; ok && o.Err == nil && o.At >= 0 {
 				s.counters[i].readers++
