@@ -102,7 +102,7 @@ func run(ctx context.Context, h *service.Host) error {
 	defer all.Wait()
 	for _, c := range clusters {
 		h.Metrics.MustRegister(watch.NewCollector(c.Name, c.Watch))
-		c.Watch.ShareMemory(len(clusters))
+		c.Watch.ShareMemory(h.Memory, len(clusters))
 		all.Go(func() { requireLevel(ctx, h, c.Client) })
 		all.Go(func() { c.Watch.Run(ctx) })
 		all.Go(func() { c.Usage.Run(ctx, len(clusters)) })

@@ -31,29 +31,33 @@ var proxiedChanges = [...]struct{ pattern, did string }{
 
 // describeProxied returns the activity log's words for a request to the service at a path prefix.
 // Call it before the request is forwarded.
-func describeProxied(r *http.Request, below, of string) (did, what string) {
+func describeProxied(r *http.Request, below, of string) (did, what string, err error) {
 	parts := strings.Split(strings.TrimSuffix(r.URL.EscapedPath(), "/"), "/")[4:] // after /api/clusters/NAME
 	line := r.Method + " " + strings.Join(parts, "/")
 	if line == "POST connect/connectors" {
-		return "created connector", peekConnectorName(r)
+		what, err = peekConnectorName(r)
+		return "created connector", what, err
 	}
 	for _, c := range proxiedChanges {
 		if same, _ := path.Match(c.pattern, line); same { // the patterns are valid
 			what, _ = url.PathUnescape(parts[2]) // EscapedPath returns a valid encoding
-			return c.did, what
+			return c.did, what, nil
 		}
 	}
 	_, what, _ = strings.Cut(r.URL.Path, below)
-	return "changed " + of + " (" + r.Method + ")", what
+	return "changed " + of + " (" + r.Method + ")", what, nil
 }
 
 // peekConnectorName returns the name that the worker finds in a connector definition, and leaves the body readable.
-func peekConnectorName(r *http.Request) string {
-	data, _ := io.ReadAll(r.Body) // the server limits the size, and the forwarded request gets the same error
-	r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(data), r.Body))
+func peekConnectorName(r *http.Request) (string, error) {
+	data, err := service.ReadJSON(r)
+	if err != nil {
+		return "", err
+	}
+	r.Body = io.NopCloser(bytes.NewReader(data))
 	var definition connectclient.Definition
 	_ = service.DecodeBody(data, &definition, service.FirstValue) // the worker reports an invalid body
 	const nameBytesMax = 1000
 	name := definition.ConnectorName()
-	return cmp.Or(name[:min(len(name), nameBytesMax)], "(no name)")
+	return cmp.Or(name[:min(len(name), nameBytesMax)], "(no name)"), nil
 }

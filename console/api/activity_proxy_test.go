@@ -16,7 +16,7 @@ func TestActivityNamesTheConnector(t *testing.T) {
 		{"POST", "connectors/a/tasks/1/restart", "", "changed connectors (POST) connectors/a/tasks/1/restart"},
 	} {
 		r := httptest.NewRequest(c[0], "/api/clusters/-/connect/"+c[1], strings.NewReader(c[2]))
-		did, what := describeProxied(r, "/connect/", "connectors")
+		did, what, _ := describeProxied(r, "/connect/", "connectors")
 		if body, err := io.ReadAll(r.Body); err != nil || string(body) != c[2] || did+" "+what != c[3] {
 			t.Errorf("got %q %q and %d bytes (%v), want %q and %d bytes", did, what, len(body), err, c[3], len(c[2]))
 		}

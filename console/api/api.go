@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"path"
 	"slices"
@@ -364,7 +363,11 @@ func (a *API) proxy(below, of string, to func(*Cluster) http.Handler, none strin
 			reply(w, nil, errReadOnly)
 		default:
 			prefix := "/api/clusters/" + r.PathValue("cluster") + strings.TrimSuffix(below, "/")
-			did, what := describeProxied(r, below, of)
+			did, what, err := describeProxied(r, below, of)
+			if err != nil {
+				reply(w, nil, err)
+				return
+			}
 			result := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
 			http.StripPrefix(prefix, to(req.cluster)).ServeHTTP(result, r)
 			if !changes {
@@ -444,7 +447,7 @@ func status(err error) int {
 	case errors.Is(err, admin.ErrGroupNotEmpty), errors.Is(err, admin.ErrTenantACL):
 		return http.StatusConflict
 	case !errors.As(admin.FirstFailure(err), &code):
-		return http.StatusBadGateway
+		return service.StatusOf(err, http.StatusBadGateway)
 	}
 	switch code {
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed:
@@ -481,12 +484,12 @@ func errorText(err error) string {
 
 // body decodes the JSON body of a request.
 func body(r *request, into any) error {
-	data, err := io.ReadAll(r.Body)
+	data, err := service.ReadJSON(r.Request)
 	if err == nil {
 		err = service.DecodeBody(data, into, service.KnownMembers)
 	}
 	if err != nil {
-		return badRequest("invalid request: " + err.Error())
+		return httpError{service.StatusOf(err, http.StatusBadRequest), "invalid request: " + err.Error()}
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"mime"
@@ -9,15 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/moldau/moldau/console/internal/cells"
 	"github.com/moldau/moldau/console/internal/recordfile"
 	"github.com/moldau/moldau/console/records"
 )
-
-// previewMax is the number of records shown in the preview of an import.
-const previewMax = 5
 
 // exportRecords sends the results of a search as a JSON lines or CSV file.
 func (a *API) exportRecords(r *request, out *lines) error {
@@ -75,73 +68,4 @@ func fileRune(c rune) rune {
 		return c
 	}
 	return '_'
-}
-
-// importRecords produces the records in an uploaded file. It produces nothing unless the whole file
-// is valid. With the query parameter dry, it only returns a preview. The parameters keySubject and
-// valueSubject select the schemas to serialize with, and whole is passed to recordfile.Read.
-func importRecords(r *request) (any, error) {
-	data, err := io.ReadAll(r.Body)
-	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return nil, badRequest(fmt.Sprintf("the file is larger than %d MB: split it into smaller files", large.Limit>>20))
-	} else if err != nil {
-		return nil, badRequest("the upload failed: " + err.Error())
-	}
-	params := r.URL.Query()
-	file, err := recordfile.Read(data, params.Get("whole") != "")
-	if err != nil {
-		return nil, badRequest(err.Error())
-	}
-	encode, err := r.encoder(params.Get("keySubject"), params.Get("valueSubject"))
-	if err != nil {
-		return nil, err
-	}
-	if err := r.typeCells(file, params.Get("valueSubject")); err != nil {
-		return nil, err
-	}
-	p := newBatcher(r)
-	var list []*kgo.Record
-	var first []records.View
-	for _, e := range file.Entries {
-		if len(first) < previewMax {
-			first = append(first, (&records.Record{Key: e.Key, Value: e.Value, Headers: e.Headers}).View(nil, false))
-		}
-		if err := encode(&e); err != nil {
-			return nil, fmt.Errorf("line %d: %w", e.Line, err)
-		}
-		e.Topic = r.PathValue("topic")
-		if p.isTooLarge(e.Record) {
-			return nil, badRequest(fmt.Sprintf("line %d: the message exceeds the topic's max.message.bytes", e.Line))
-		}
-		list = append(list, e.Record)
-	}
-	r.about = fmt.Sprintf("%s (%s)", r.PathValue("topic"), plural(len(list), "message"))
-	if params.Get("dry") != "" {
-		return map[string]any{"records": len(list), "first": first, "ignored": orEmpty(file.Ignored)}, nil
-	}
-	written := 0
-	err = p.produce(list, 0, func(acked []*kgo.Record) error {
-		written += len(acked)
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("only %d of %d messages were produced: %w", written, len(list), err)
-	}
-	return map[string]any{"records": written}, nil
-}
-
-// typeCells gives the cells of CSV rows the types in the latest schema of a subject, which may be empty.
-func (r *request) typeCells(file recordfile.File, subject string) error {
-	if !file.Untyped || subject == "" || r.cluster.SchemaOf == nil {
-		return nil
-	}
-	latest, err := r.cluster.SchemaOf(r.Context(), subject, latestVersion)
-	if err != nil {
-		return badRequest("cannot load the value schema: " + err.Error())
-	}
-	columns := cells.Of(latest)
-	for _, e := range file.Entries {
-		e.Value = columns.Convert(e.Value)
-	}
-	return nil
 }

@@ -29,6 +29,10 @@ func flow(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	err = r.chargeFlow()
+	if err != nil {
+		return nil, err
+	}
 	return r.flowAround(r.URL.Query().Get("focus"), flowFacts(p)), nil
 }
 
@@ -38,12 +42,26 @@ func topicFlow(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	err = r.chargeFlow()
+	if err != nil {
+		return nil, err
+	}
 	facts := flowFacts(p)
 	if p.Topics[t.Name] == nil {
 		facts.Topics[t.Name] = dataflow.Topic{Partitions: len(t.Partitions)}
 		facts.Gaps = append(facts.Gaps, dataflow.Gap{What: "groups", Reason: "the console has not polled this new topic yet"})
 	}
 	return r.flowAround(dataflow.TopicID(t.Name), facts), nil
+}
+
+// chargeFlow charges the memory of the graph, which has an edge for each topic of each group.
+func (r *request) chargeFlow() error {
+	const edgeBytes = 600
+	edges := 0
+	for _, g := range r.cluster.Watch.Picture().Groups { //det:ok a sum
+		edges += g.Offsets.TopicCount()
+	}
+	return service.Charge(r.Context(), edgeBytes*edges)
 }
 
 // flowAround completes the facts that the caller may see, and selects a part of their graph.
@@ -100,7 +118,7 @@ func flowFacts(p *watch.Picture) *dataflow.Facts {
 		if p.Stale {
 			g.Error = "the cluster is unreachable"
 		}
-		for _, o := range watched.Offsets {
+		for o := range watched.Offsets.All() {
 			lag := &dataflow.Lag{Records: o.Lag, Ms: o.Behind.Ms, AtLeast: o.Behind.AtLeast}
 			if o.Unknown || p.Stale {
 				lag.Records = -1

@@ -33,7 +33,7 @@ type groupRow struct {
 
 // knownLag returns the lag of a group, or -1 if any part of it is unknown.
 func knownLag(g *watch.Group) int64 {
-	if g.Error != "" || slices.ContainsFunc(g.Offsets, func(o watch.Offset) bool { return o.Unknown }) {
+	if g.Error != "" || g.Unknown {
 		return -1
 	}
 	return g.Lag
@@ -62,12 +62,8 @@ func groupsOfType(r *request, only string) (any, error) {
 		if !strings.Contains(strings.ToLower(name), want) || only != "" && g.Type != only {
 			continue
 		}
-		read := map[string]bool{}
-		for _, o := range g.Offsets {
-			read[o.Topic] = true
-		}
 		rows = append(rows, groupRow{
-			Name: name, State: g.State, Type: g.Type, Members: len(g.Members), Topics: len(read),
+			Name: name, State: g.State, Type: g.Type, Members: len(g.Members), Topics: g.Offsets.TopicCount(),
 			Lag: knownLag(g), Behind: g.Behind, Rate: g.Rate, Error: g.Error, InFlight: inFlight(g),
 		})
 	}
@@ -109,7 +105,7 @@ func group(r *request) (any, error) {
 		return nil, err
 	}
 	lag, behind := r.lagHistory(g, p.At-24*hourMs)
-	members, committed := g.Members, g.Offsets
+	members, committed := g.Members, slices.Collect(g.Offsets.All())
 	if members == nil {
 		members = []watch.Member{}
 	}
@@ -192,7 +188,7 @@ func resetOffsets(r *request) (any, error) {
 // according to auto.offset.reset. If only is not empty, it selects partitions by number.
 func (r *request) partitionsToReset(g *watch.Group, topic string, only []int32) ([]offsets.Move, error) {
 	committed := kadm.Offsets{}
-	for _, o := range g.Offsets {
+	for o := range g.Offsets.All() {
 		committed.AddOffset(o.Topic, o.Partition, o.Committed, -1)
 	}
 	names := []string{topic}

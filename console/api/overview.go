@@ -20,7 +20,7 @@ const hourMs = 60 * 60 * 1000
 func lagTrend(p *watch.Picture, g *watch.Group) string {
 	var written float64
 	seen := map[string]bool{}
-	for _, o := range g.Offsets {
+	for o := range g.Offsets.All() {
 		if t := p.Topics[o.Topic]; t != nil && !seen[o.Topic] {
 			seen[o.Topic] = true
 			written += t.Rate

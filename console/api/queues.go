@@ -16,7 +16,7 @@ func inFlight(g *watch.Group) *shareapi.InFlight {
 		return nil
 	}
 	var sum shareapi.InFlight
-	for _, o := range g.Offsets {
+	for o := range g.Offsets.All() {
 		if o.InFlight == nil {
 			return nil
 		}

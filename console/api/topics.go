@@ -43,6 +43,22 @@ type topicRow struct {
 	Retention  string         `json:"retention,omitempty"`
 }
 
+// longestLags returns the longest time lag of any group, by topic.
+func longestLags(p *watch.Picture) map[string]watch.Lateness {
+	longest := map[string]watch.Lateness{}
+	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
+		if p.Groups[name].Behind.Ms == 0 {
+			continue
+		}
+		for o := range p.Groups[name].Offsets.All() {
+			if o.Behind.Ms > longest[o.Topic].Ms {
+				longest[o.Topic] = o.Behind
+			}
+		}
+	}
+	return longest
+}
+
 func topics(r *request) (any, error) {
 	p, err := visible(r, r.cluster.Watch.Glance(r.Context()))
 	if err != nil {
@@ -51,6 +67,7 @@ func topics(r *request) (any, error) {
 	q := r.URL.Query()
 	want, internal := strings.ToLower(q.Get("q")), q.Get("internal") != ""
 	rows, hidden := []topicRow{}, 0
+	behind := longestLags(p)
 	for _, name := range slices.Sorted(maps.Keys(p.Topics)) {
 		t := p.Topics[name]
 		if !strings.Contains(strings.ToLower(name), want) {
@@ -65,12 +82,8 @@ func topics(r *request) (any, error) {
 			if p.Groups[g] != nil { // the caller may describe it
 				row.Groups++
 			}
-			for _, o := range p.Groups[g].OffsetsOf(name) {
-				if o.Behind.Ms > row.Behind.Ms {
-					row.Behind = o.Behind
-				}
-			}
 		}
+		row.Behind = behind[name]
 		rows = append(rows, row)
 	}
 	by := map[string]func(a, b topicRow) int{

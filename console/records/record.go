@@ -20,6 +20,7 @@ type Record struct {
 	// Transaction is Aborted or Open, or empty if the record is committed or not transactional.
 	Transaction string
 
+	dropped    bool // only the position and the timestamp are set; see hold
 	decoder    Decoder
 	formats    Formats
 	key, value *Decoded

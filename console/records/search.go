@@ -208,11 +208,9 @@ func (s *search) newest(ctx context.Context) {
 		s.each(ctx, parts, func(part Range) {
 			s.read(ctx, part, func(found []*Record) {
 				found = newestOf(found, s.q.Limit)
-				for i, r := range found {
-					found[i] = r.detached()
-				}
 				mu.Lock()
 				defer mu.Unlock()
+				hold(found, all)
 				for _, r := range found {
 					if counts[r.Partition]++; counts[r.Partition] == 1 || r.Timestamp < oldest[r.Partition] {
 						oldest[r.Partition] = r.Timestamp
@@ -230,8 +228,8 @@ func (s *search) newest(ctx context.Context) {
 		if s.q.Filter == nil {
 			ready = countFinal(all, left, oldest)
 		}
-		s.found(all[:ready:ready])
-		all = all[ready:]
+		s.reportHeld(ctx, all[:ready])
+		all = slices.Delete(all, 0, ready)
 		window = min(2*window, windowMax)
 	}
 }
@@ -258,7 +256,7 @@ func newestOf(all []*Record, limit int) []*Record {
 	slices.SortStableFunc(all, func(a, b *Record) int {
 		return cmp.Or(cmp.Compare(b.Timestamp, a.Timestamp), cmp.Compare(a.Partition, b.Partition), cmp.Compare(b.Offset, a.Offset))
 	})
-	return all[:min(limit, len(all))]
+	return slices.Delete(all, min(limit, len(all)), len(all))
 }
 
 func (s *search) fail(err error) {

@@ -143,37 +143,66 @@ func listGroups(ctx context.Context, admin *kadm.Client) (groups map[string]*Gro
 	return groups, names, err
 }
 
-// readGroups reads all consumer groups with their members and offsets.
-func readGroups(ctx context.Context, client groupinfo.Client, topics kadm.TopicDetails) (map[string]*Group, error) {
+// errTooManyOffsets is the error of the groups that do not fit into a snapshot.
+var errTooManyOffsets = errors.New("the groups have more offsets than fit into the memory of the console: " +
+	"delete unused groups, or raise moldau.service.memory.bytes")
+
+// readGroups reads all consumer groups with their members and offsets. It stops when they need more than bytesMax,
+// and then also returns the number of groups that it has not read.
+func readGroups(
+	ctx context.Context, client groupinfo.Client, topics kadm.TopicDetails, bytesMax int,
+) (groups map[string]*Group, omitted int, err error) {
 	groups, names, err := listGroups(ctx, client.Admin)
-	if len(names) == 0 {
-		return groups, err
+	var describeErr error
+	bytes := 0
+	for described, pieceErr := range client.ReadPieces(ctx, names) {
+		describeErr = cmp.Or(describeErr, pieceErr)
+		client.ReadInFlight(ctx, described, topics)
+		for _, name := range names[:len(described)] {
+			bytes += groups[name].fill(described[name], topics)
+		}
+		names = names[len(described):]
+		if bytes > bytesMax {
+			break
+		}
 	}
-	described, describeErr := client.Describe(ctx, names...)
-	client.ReadOffsets(ctx, described)
-	client.ReadInFlight(ctx, described, topics)
-	for name, g := range groups { //det:ok groups are independent
-		d := described[name]
-		if errors.Is(d.Err, kerr.GroupIDNotFound) { // the group was just deleted, or is changing its type
-			continue
+	for _, name := range names {
+		groups[name].Error = errTooManyOffsets.Error()
+	}
+	return groups, len(names), errors.Join(err, describeErr)
+}
+
+// fill copies the description of a group, and returns an estimate of its memory.
+func (g *Group) fill(d *groupinfo.Group, topics kadm.TopicDetails) (bytes int) {
+	const memberBytes, assignedTopicBytes, assignedPartitionBytes = 500, 80, 4
+	if errors.Is(d.Err, kerr.GroupIDNotFound) { // the group was just deleted, or is changing its type
+		return 0
+	}
+	if d.Err != nil {
+		g.Error = d.Err.Error()
+	}
+	g.Type, g.State = cmp.Or(d.Type, g.Type), cmp.Or(d.State, g.State)
+	g.Protocol, g.Topology = d.Assignor, d.Topology
+	g.Flow = dataflow.NewGroup(d)
+	for _, m := range d.Members {
+		g.Members = append(g.Members, member(m))
+		bytes += memberBytes
+		for _, partitions := range m.Assigned { //det:ok a sum
+			bytes += assignedTopicBytes + assignedPartitionBytes*len(partitions)
 		}
-		if d.Err != nil {
-			g.Error = d.Err.Error()
-		}
-		g.Type, g.State, g.Protocol, g.Topology = cmp.Or(d.Type, g.Type), cmp.Or(d.State, g.State), d.Assignor, d.Topology
-		g.Flow = dataflow.NewGroup(d)
-		for _, m := range d.Members {
-			g.Members = append(g.Members, member(m))
-		}
+	}
+	g.Offsets = newOffsets(func(yield func(Offset) bool) {
 		for _, p := range d.Positions(topics) {
-			o := Offset{Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, InFlight: p.InFlight, position: p}
+			o := Offset{Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, position: p}
 			if p.Member != nil {
 				o.Member = p.Member.ID
 			}
-			g.Offsets = append(g.Offsets, o)
+			if !yield(o) {
+				return
+			}
 		}
-	}
-	return groups, errors.Join(err, describeErr)
+	})
+	return bytes + g.Offsets.bytes()
 }
 
 // rememberFlows keeps the topics of Streams applications that have stopped since the previous poll.

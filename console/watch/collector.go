@@ -41,7 +41,7 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, g.Name)
 		}
 		var lag int64
-		for _, o := range g.Offsets {
+		for o := range g.Offsets.All() {
 			if o.Committed >= 0 { // as in the brokers' metric of the same name
 				lag += o.Lag
 			}

@@ -19,9 +19,9 @@ func TestGroupRate(t *testing.T) {
 		var rates []float64
 		before := &Picture{}
 		for i, committed := range c.committed {
-			g := &Group{Name: "g", Offsets: []Offset{{Topic: "t", Committed: committed}}}
-			g.Offsets[0].position.Committed = committed
-			p := &Picture{At: int64(i+1) * 1000, Groups: map[string]*Group{"g": g}, Topics: map[string]*Topic{"t": {Partitions: []Partition{{End: c.ends[i]}}}}}
+			g := &Group{Name: "g", Offsets: listOf(Offset{Topic: "t", Committed: committed})}
+			topics := map[string]*Topic{"t": {Name: "t", Partitions: []Partition{{End: c.ends[i]}}}}
+			p := &Picture{At: int64(i+1) * 1000, Groups: map[string]*Group{"g": g}, Topics: topics}
 			new(Watcher).measureGroup(g, p, before)
 			rates = append(rates, g.Rate)
 			before = p

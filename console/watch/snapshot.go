@@ -103,11 +103,13 @@ type Group struct {
 	Type     string // classic, consumer, share or streams; empty until the group is described
 	Protocol string // the partition assignor
 	Members  []Member
-	Offsets  []Offset // sorted by topic and partition
-	Lag      int64    // records
+	Offsets  Offsets
+	Lag      int64 // records
 	Behind   Lateness
 	Rate     float64 // records committed per second
 	Error    string
+	// Unknown is set if any offset is unknown.
+	Unknown bool
 	// Topology is set in a streams group.
 	Topology []groupinfo.Subtopology
 	// Partial is set if Within has removed offsets. The history of the lag includes them.
@@ -119,13 +121,12 @@ type Group struct {
 // Within returns the group with only the offsets and assignments of the given topics, as a cluster shows it to a
 // user who may not describe the other topics.
 func (g *Group) Within(topics map[string]*Topic) *Group {
-	hidden := func(o Offset) bool { return topics[o.Topic] == nil }
-	if !slices.ContainsFunc(g.Offsets, hidden) && g.Topology == nil {
+	part := *g
+	part.Offsets.visible = topics
+	part.Partial = part.Offsets.TopicCount() < g.Offsets.TopicCount()
+	if !part.Partial && g.Topology == nil {
 		return g
 	}
-	part := *g
-	part.Offsets = slices.DeleteFunc(slices.Clone(g.Offsets), hidden)
-	part.Partial = len(part.Offsets) < len(g.Offsets)
 	part.sum()
 	for _, s := range g.Topology {
 		names := slices.Concat(s.Sources, s.RepartitionSources, s.RepartitionSinks, s.Changelogs)
@@ -145,7 +146,9 @@ func (g *Group) Within(topics map[string]*Topic) *Group {
 // sum derives the group's totals from its offsets.
 func (g *Group) sum() {
 	g.Lag, g.Behind, g.Rate = 0, Lateness{}, 0
-	for _, o := range g.Offsets {
+	g.Unknown = false
+	for o := range g.Offsets.All() {
+		g.Unknown = g.Unknown || o.Unknown
 		g.Lag += o.Lag
 		g.Rate += o.rate.perSecond
 		g.Behind = g.Behind.longer(o.Behind)
@@ -214,12 +217,23 @@ func (g *Group) OffsetsOf(topic string) (out []Offset) {
 	if g == nil {
 		return nil
 	}
-	for _, o := range g.Offsets {
+	for o := range g.Offsets.All() {
+		if o.Topic > topic {
+			break
+		}
 		if o.Topic == topic {
 			out = append(out, o)
 		}
 	}
 	return out
+}
+
+// offsetsOf returns the offsets of a group, which may be missing.
+func (p *Picture) offsetsOf(group string) Offsets {
+	if p.Groups[group] == nil {
+		return Offsets{}
+	}
+	return p.Groups[group].Offsets
 }
 
 // furthest returns at most limit groups, those with the largest lag first.

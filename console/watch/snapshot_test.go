@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -8,13 +9,15 @@ import (
 
 // All users share one snapshot, so hiding a topic from one user must not modify it.
 func TestGroupWithinTopics(t *testing.T) {
-	g := &Group{Offsets: []Offset{{Topic: "salaries"}, {Topic: "orders"}}}
-	seen := g.Within(map[string]*Topic{"orders": {}})
-	if len(seen.Offsets) != 1 || seen.Offsets[0].Topic != "orders" {
-		t.Errorf("a user who may describe orders sees %v", seen.Offsets)
+	g := &Group{Offsets: listOf(Offset{Topic: "orders", Lag: 1}, Offset{Topic: "salaries", Lag: 2})}
+	part := g.Within(map[string]*Topic{"orders": {}})
+	seen := slices.Collect(part.Offsets.All())
+	if len(seen) != 1 || seen[0].Topic != "orders" || part.Lag != 1 || !part.Partial {
+		t.Errorf("a user who may describe orders sees %v", seen)
 	}
-	if len(g.Offsets) != 2 || g.Offsets[0].Topic != "salaries" {
-		t.Errorf("the shared group has %v", g.Offsets)
+	all := slices.Collect(g.Offsets.All())
+	if len(all) != 2 || all[1].Topic != "salaries" {
+		t.Errorf("the shared group has %v", all)
 	}
 }
 

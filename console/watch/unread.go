@@ -22,6 +22,8 @@ const (
 	retryPolls = 12
 	// recheckPolls is the same for a successful lookup. Compaction may have removed the record.
 	recheckPolls = 120
+	// positionsMax limits the readers whose lookups are remembered. Further readers get no lookup.
+	positionsMax = 100_000
 )
 
 // Record identifies a record by its position, together with the leader that can serve it.
@@ -59,10 +61,9 @@ type reader struct {
 	partition int32
 }
 
-// position is what the watcher knows about a lagging reader.
+// position is the result of the lookups for a lagging reader.
 type position struct {
-	committed int64 // in the latest poll
-	old       bool  // the lag is older than the history of end offsets
+	old bool // the lag is older than the history of end offsets
 	// next is the result of a lookup at the offset from. It is valid if looked is set.
 	next   Unread
 	from   int64
@@ -107,17 +108,21 @@ type lookup struct {
 	from   int64 // the reader's offset
 	record Record
 	lag    int64
+	looked bool // the reader has a result
 	active bool // the partition has a consumer
 }
 
 // refresh looks up the first unread records. It skips readers that are making progress through
 // recent records, because each lookup reads a batch.
-func (u *unread) refresh(ctx context.Context, poll int, groups map[string]*Group, meta *kadm.Metadata, starts, ends kadm.ListedOffsets) {
+func (u *unread) refresh(
+	ctx context.Context, poll int, groups map[string]*Group, previous *Picture,
+	meta *kadm.Metadata, starts, ends kadm.ListedOffsets,
+) {
 	var stalled, moving []lookup
 	before := u.positions
 	u.positions = map[reader]*position{}
-	for name, g := range groups { //det:ok sorted below
-		for _, o := range g.Offsets {
+	for name, g := range groups { //det:ok the lookups are sorted
+		for o, earlier := range g.Offsets.since(previous.offsetsOf(name)) {
 			t := meta.Topics[o.Topic]
 			of := reader{name, t.ID, o.Topic, o.Partition}
 			at := before[of]
@@ -130,39 +135,55 @@ func (u *unread) refresh(ctx context.Context, poll int, groups map[string]*Group
 				continue
 			}
 			from := o.position.Next(starts[o.Topic][o.Partition].Offset)
-			if from >= end.Offset {
+			if from >= end.Offset || (at == nil && len(before) >= positionsMax) {
 				continue
 			}
-			still := at == nil && before == nil || at != nil && at.committed == o.Committed
-			if at == nil || at.next.Offset > end.Offset { // the log was truncated
-				at = &position{}
-			}
-			at.committed, u.positions[of] = o.Committed, at
-			l := lookup{of, from, Record{o.Topic, t.ID, part.Leader, o.Partition, from}, end.Offset - from, o.Member != ""}
-			if at.from == from && poll < at.due {
-				if !at.looked || at.next.Found || at.next.Offset == end.Offset {
-					continue
+			lagged := at != nil || earlier.Lag > 0
+			still := before == nil || (lagged && earlier.Committed == o.Committed)
+			old := earlier.Behind.AtLeast
+			record := Record{o.Topic, t.ID, part.Leader, o.Partition, from}
+			l := lookup{of: of, from: from, record: record, lag: end.Offset - from, active: o.Member != ""}
+			if at != nil && at.next.Offset <= end.Offset { // otherwise the log was truncated
+				u.positions[of] = at
+				old = at.old
+				l.looked = at.looked
+				if at.from == from && poll < at.due {
+					if !at.looked || at.next.Found || at.next.Offset == end.Offset {
+						continue
+					}
+					l.record.Offset = at.next.Offset // resume the previous lookup
 				}
-				l.record.Offset = at.next.Offset // resume the previous lookup
 			}
 			switch {
 			case still:
-				stalled = append(stalled, l)
-			case at.old || l.lag == 1: // one offset is often a commit marker
-				moving = append(moving, l)
+				stalled = keepUrgent(stalled, l, stalledMax)
+			case old || l.lag == 1: // one offset is often a commit marker
+				moving = keepUrgent(moving, l, movingMax)
 			}
 		}
 	}
 	if u.find != nil {
-		u.run(ctx, poll, slices.Concat(u.mostUrgent(stalled, stalledMax), u.mostUrgent(moving, movingMax)))
+		u.run(ctx, poll, slices.Concat(stalled, moving))
 	}
 }
 
-// mostUrgent returns at most limit lookups. Readers without a result come first, then those with an
-// active consumer, then those with the largest lag.
-func (u *unread) mostUrgent(list []lookup, limit int) []lookup {
+// keepUrgent adds a lookup to a sorted list, and keeps at most limit lookups.
+func keepUrgent(list []lookup, l lookup, limit int) []lookup {
+	if len(list) == limit {
+		if compareUrgency(l, list[limit-1]) > 0 {
+			return list
+		}
+		list = list[:limit-1]
+	}
+	i, _ := slices.BinarySearchFunc(list, l, compareUrgency)
+	return slices.Insert(list, i, l)
+}
+
+// compareUrgency puts readers without a result first, then those with an active consumer, then those with the
+// largest lag.
+func compareUrgency(a, b lookup) int {
 	rank := func(l *lookup) (n int) {
-		if u.positions[l.of].looked {
+		if l.looked {
 			n += 2
 		}
 		if !l.active {
@@ -170,11 +191,8 @@ func (u *unread) mostUrgent(list []lookup, limit int) []lookup {
 		}
 		return n
 	}
-	slices.SortFunc(list, func(a, b lookup) int {
-		return cmp.Or(cmp.Compare(rank(&a), rank(&b)), cmp.Compare(b.lag, a.lag),
-			cmp.Compare(a.of.group, b.of.group), cmp.Compare(a.of.name, b.of.name), cmp.Compare(a.of.partition, b.of.partition))
-	})
-	return list[:min(len(list), limit)]
+	return cmp.Or(cmp.Compare(rank(&a), rank(&b)), cmp.Compare(b.lag, a.lag), cmp.Compare(a.of.group, b.of.group),
+		cmp.Compare(a.of.name, b.of.name), cmp.Compare(a.of.partition, b.of.partition))
 }
 
 // run calls the Finder. After a failure it skips the other lookups on that leader, so that an
@@ -184,13 +202,17 @@ func (u *unread) run(ctx context.Context, poll int, list []lookup) {
 	var failed sync.Map // by leader
 	slots := make(chan struct{}, lookupConcurrency)
 	for _, l := range list {
+		at := u.positions[l.of] // each lookup has its own position
+		if at == nil {
+			at = &position{}
+			u.positions[l.of] = at
+		}
 		slots <- struct{}{}
 		all.Go(func() {
 			defer func() { <-slots }()
 			if _, skip := failed.Load(l.record.Leader); skip {
 				return
 			}
-			at := u.positions[l.of] // each lookup has its own position
 			next, err := u.find(ctx, l.record)
 			if err != nil { // the lag remains an upper bound, and its time a lower bound
 				if _, rejected := errors.AsType[*kerr.Error](err); !rejected {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/groupinfo"
 )
@@ -29,6 +30,8 @@ const (
 	// restFactor times the duration of a poll.
 	sizesEvery = 6
 	restFactor = 4
+	// The groups of a snapshot may use one part in groupsShare of the budget. A poll holds two snapshots.
+	groupsShare = 3
 )
 
 // Watcher polls one cluster periodically.
@@ -43,12 +46,13 @@ type Watcher struct {
 
 	raw *kgo.Client // the client behind admin, or nil
 
-	historyBytes int // this cluster's share of historyBytesMax
-	points       int // maximum points per series in the current poll
-	polls        int
-	sizes        admin.Sizes
-	unread       unread
-	blocked      map[topicPartition]blockage // nil before the first poll
+	memory   *budget.Budget
+	clusters int // the number of clusters that share the memory
+	points   int // maximum points per series in the current poll
+	polls    int
+	sizes    admin.Sizes
+	unread   unread
+	blocked  map[topicPartition]blockage // nil before the first poll
 
 	mu       sync.Mutex
 	snapshot *Picture
@@ -64,9 +68,11 @@ type Watcher struct {
 // New returns a Watcher that polls the cluster at the given interval. The dater may be nil.
 func New(admin *kadm.Client, dater Dater, on clock.Clock, log *slog.Logger, every time.Duration) *Watcher {
 	w := &Watcher{
-		admin: admin, clock: on, log: log, every: every, historyBytes: historyBytesMax, snapshot: &Picture{Trouble: "waiting for the first response from the cluster"}, next: make(chan struct{}),
+		admin: admin, clock: on, log: log, every: every,
+		snapshot: &Picture{Trouble: "waiting for the first response from the cluster"}, next: make(chan struct{}),
 		ends: map[string]map[int32]*Series{}, written: map[string]*Series{}, lag: map[string]*Series{}, behind: map[string]*Series{}, node: map[int32]*Series{},
 	}
+	w.ShareMemory(budget.WithLimit(budget.NoLimit), 1)
 	if dater != nil {
 		w.unread.find = dater.find
 	}
@@ -81,8 +87,11 @@ func (w *Watcher) SetFinder(f Finder) { w.unread.find = f }
 // groups, tiered storage and the controller. Call it before Run.
 func (w *Watcher) SetClient(client *kgo.Client) { w.raw = client }
 
-// ShareMemory sets the number of clusters that share the memory for history. Call it before Run.
-func (w *Watcher) ShareMemory(clusters int) { w.historyBytes = historyBytesMax / clusters }
+// ShareMemory sets the budget of the process, and the number of clusters that share it. Call it before Run.
+func (w *Watcher) ShareMemory(memory *budget.Budget, clusters int) {
+	w.memory = memory
+	w.clusters = clusters
+}
 
 // Run polls the cluster until ctx is done.
 func (w *Watcher) Run(ctx context.Context) {
@@ -167,17 +176,20 @@ func (w *Watcher) poll(ctx context.Context) error {
 		w.sizes, _ = admin.ReadSizes(ctx, w.admin, w.raw) // missing sizes are shown as unknown
 	}
 	w.polls++
-	groups, groupErr := readGroups(ctx, groupinfo.Client{Admin: w.admin, Raw: w.raw}, meta.Topics)
+	client := groupinfo.Client{Admin: w.admin, Raw: w.raw}
+	groups, omitted, groupErr := readGroups(ctx, client, meta.Topics, w.memory.Total()/groupsShare/w.clusters)
 	rememberFlows(groups, w.Picture().Groups)
 	open, stableErr := w.openTransactions(ctx, ends)
 	at := w.clock.Wall()
-	w.unread.refresh(ctx, w.polls, groups, &meta, starts, ends)
+	w.unread.refresh(ctx, w.polls, groups, w.Picture(), &meta, starts, ends)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	p := &Picture{At: at, Transactions: open, ClusterID: meta.Cluster, Controller: meta.Controller, Topics: map[string]*Topic{}, Groups: groups}
 	if err := errors.Join(startErr, cmp.Or(endErr, stableErr, rolesErr), groupErr); err != nil {
 		p.Trouble = "some brokers did not respond: " + err.Error()
+	} else if omitted > 0 {
+		p.Trouble = "the lag of " + count(omitted, "group", "groups") + " is unknown: " + errTooManyOffsets.Error()
 	}
 	p.Took = w.clock.Mono().Sub(began)
 	w.compose(p, &meta, starts, ends)
@@ -205,9 +217,7 @@ func (w *Watcher) publishPreview(ctx context.Context, meta *kadm.Metadata) {
 
 // compose completes a snapshot from the cluster's responses and publishes it.
 func (w *Watcher) compose(p *Picture, meta *kadm.Metadata, starts, ends kadm.ListedOffsets) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	before := w.snapshot
+	before := w.Picture()
 	if before.Counting {
 		before = &Picture{}
 	}
@@ -215,7 +225,12 @@ func (w *Watcher) compose(p *Picture, meta *kadm.Metadata, starts, ends kadm.Lis
 	for name, detail := range meta.Topics { //det:ok builds a map from a map
 		p.Topics[name] = w.topic(&detail, starts[name], ends[name], before, p.At)
 	}
-	w.measure(p, before)
+	for _, name := range slices.Sorted(maps.Keys(p.Groups)) { // without the lock, because it can take seconds
+		w.measureGroup(p.Groups[name], p, before)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.record(p)
 	p.Nodes = w.nodes(meta, p)
 	w.prune(p)
 	w.publish(p)
@@ -279,11 +294,11 @@ func (w *Watcher) limit(meta *kadm.Metadata, groups int) int {
 	for _, t := range meta.Topics { //det:ok a sum
 		lines += len(t.Partitions)
 	}
-	return min(w.historyBytes/pointBytes/lines, pointsMax)
+	return min(historyBytesMax/w.clusters/pointBytes/lines, pointsMax)
 }
 
-// measure appends rates and lags to the series and fills in the derived fields of the snapshot.
-func (w *Watcher) measure(p, before *Picture) {
+// record appends rates and lags to the series.
+func (w *Watcher) record(p *Picture) {
 	limit, total := w.points, 0.0
 	for name, t := range p.Topics { //det:ok each topic has its own series, and the sum does not depend on the order
 		if !t.Internal {
@@ -294,7 +309,6 @@ func (w *Watcher) measure(p, before *Picture) {
 	w.total.Add(p.At, total, limit)
 	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
 		g := p.Groups[name]
-		w.measureGroup(g, p, before)
 		add(w.lag, name, p.At, float64(g.Lag), limit)
 		add(w.behind, name, p.At, float64(g.Behind.Ms), limit)
 	}
@@ -302,28 +316,33 @@ func (w *Watcher) measure(p, before *Picture) {
 
 // measureGroup fills in the lag and the rate of a group, and adds the group to its topics.
 func (w *Watcher) measureGroup(g *Group, p, before *Picture) {
-	rates := map[topicPartition]commitRate{}
-	if old := before.Groups[g.Name]; old != nil {
-		for _, o := range old.Offsets {
-			rates[topicPartition{o.Topic, o.Partition}] = o.rate
+	offsets := g.Offsets.since(before.offsetsOf(g.Name))
+	g.Offsets = newOffsets(func(yield func(Offset) bool) {
+		for o, previous := range offsets {
+			w.measureOffset(&o, previous.rate, g.Name, p)
+			if !yield(o) {
+				return
+			}
 		}
-	}
-	for i := range g.Offsets {
-		o := &g.Offsets[i]
-		t := p.Topics[o.Topic]
-		if t == nil || int(o.Partition) >= len(t.Partitions) || o.position.Err != nil {
-			o.Unknown = true
-			continue
-		}
-		if n := len(t.Groups); n == 0 || t.Groups[n-1] != g.Name {
-			t.Groups = append(t.Groups, g.Name)
-		}
-		part := &t.Partitions[o.Partition]
-		o.End, o.Unknown = part.End, part.outdated
-		o.Lag, o.Behind = w.unread.lag(reader{g.Name, t.ID, o.Topic, o.Partition}, o.position, part, w.ends[o.Topic][o.Partition], p.At)
-		o.rate = rates[topicPartition{o.Topic, o.Partition}].next(o.Committed, o.Lag, p.At)
-	}
+	})
 	g.sum()
+}
+
+func (w *Watcher) measureOffset(o *Offset, rate commitRate, group string, p *Picture) {
+	t := p.Topics[o.Topic]
+	if t == nil || int(o.Partition) >= len(t.Partitions) || o.position.Err != nil {
+		o.Unknown = true
+		return
+	}
+	if n := len(t.Groups); n == 0 || t.Groups[n-1] != group {
+		t.Groups = append(t.Groups, group)
+	}
+	part := &t.Partitions[o.Partition]
+	o.Topic = t.Name // all groups share one copy of the name
+	o.End, o.Unknown = part.End, part.outdated
+	of := reader{group, t.ID, o.Topic, o.Partition}
+	o.Lag, o.Behind = w.unread.lag(of, o.position, part, w.ends[o.Topic][o.Partition], p.At)
+	o.rate = rate.next(o.Committed, o.Lag, p.At)
 }
 
 // prune removes the series of deleted topics and groups, and points older than a day.

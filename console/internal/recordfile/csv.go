@@ -19,7 +19,7 @@ const titleRowsMax = 10
 
 var errNoHeader = errors.New("the file has no header row with a column named value: add one, or import each entire row as the value")
 
-func readCSV(text string, whole bool) (f File, err error) {
+func openCSV(text string, whole bool) (f File, err error) {
 	in, head := findHeader(text, whole)
 	if head == nil {
 		return f, errNoHeader
@@ -37,31 +37,55 @@ func readCSV(text string, whole bool) (f File, err error) {
 			columns[lower] = i
 		}
 	}
-	for {
-		row, line, err := in.next()
-		if row == nil {
-			return f, err
-		}
-		for i, text := range row {
-			if text != "" && (i >= len(head) || head[i] == "" && (whole || i > columns["value"])) {
-				const format = "line %d has a cell in column %d, which has no name: quote text that contains %q"
-				return f, fmt.Errorf(format, line, i+1, in.dialect.Separator[0])
+	f.Untyped = whole
+	f.records = func(yield func(Entry, error) bool) {
+		unread := in
+		for {
+			row, line, err := unread.next()
+			if row == nil && err == nil {
+				return
+			}
+			var e Entry
+			if err == nil {
+				e, err = table{head, columns, in.dialect.Separator, whole}.entry(row, line)
+			}
+			if !yield(e, err) || err != nil {
+				return
 			}
 		}
-		if !whole && len(row) <= columns["value"] { // a footer or a truncated line must not become a tombstone
-			return f, fmt.Errorf("line %d ends before the value column: remove the line, or add an empty cell for null", line)
-		}
-		var e Entry
-		if whole {
-			e.Record = &kgo.Record{Value: objectOf(head, row)}
-		} else if e, err = entryOf(columns, row); err != nil {
-			return f, fmt.Errorf("line %d: %w", line, err)
-		}
-		e.Line = line
-		if f.Entries = append(f.Entries, e); len(f.Entries) > recordsMax {
-			return f, errTooMany
+	}
+	return f, nil
+}
+
+// table describes the rows of a CSV file.
+type table struct {
+	head      []string
+	columns   map[string]int // by the name in lower case
+	separator string
+	whole     bool
+}
+
+func (t table) entry(row []string, line int) (e Entry, err error) {
+	for i, text := range row {
+		unnamed := i >= len(t.head) || (t.head[i] == "" && (t.whole || i > t.columns["value"]))
+		if text != "" && unnamed {
+			const format = "line %d has a cell in column %d, which has no name: quote text that contains %q"
+			return e, fmt.Errorf(format, line, i+1, t.separator[0])
 		}
 	}
+	if t.whole {
+		return Entry{Record: &kgo.Record{Value: objectOf(t.head, row)}, Line: line}, nil
+	}
+	if len(row) <= t.columns["value"] { // a footer or a truncated line must not become a tombstone
+		const format = "line %d ends before the value column: remove the line, or add an empty cell for null"
+		return e, fmt.Errorf(format, line)
+	}
+	e, err = entryOf(t.columns, row)
+	if err != nil {
+		return e, fmt.Errorf("line %d: %w", line, err)
+	}
+	e.Line = line
+	return e, nil
 }
 
 // findHeader detects the header row and the separator, and returns the rows below the header. The
@@ -72,7 +96,7 @@ func findHeader(text string, whole bool) (below rows, head []string) {
 		commas, text = rest[:1], rest[1:]
 	}
 	for _, comma := range commas {
-		in := rows{text: text, dialect: csvscan.Dialect{Separator: string(comma)}}
+		in := rows{text: text, dialect: csvscan.Dialect{Separator: string(comma), CellsMax: columnsMax}}
 		for range titleRowsMax {
 			row, line, _ := in.next() // the wrong separator causes quoting errors
 			if row == nil {
@@ -101,6 +125,9 @@ func entryOf(columns map[string]int, row []string) (Entry, error) {
 			return row[i]
 		}
 		return ""
+	}
+	if len(raw("headers"))+len(raw("forms")) > headersBytesMax {
+		return Entry{}, errLongHeaders
 	}
 	forms := strings.Fields(raw("forms"))
 	has := func(form string) bool { return slices.Contains(forms, form) }

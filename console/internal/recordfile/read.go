@@ -4,29 +4,37 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 
 	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
-// recordsMax is the maximum number of records in a file. All records are held in memory before the
-// first is produced.
-const recordsMax = 1_000_000
+// The limits of a file. A single record is held in memory whole, and its smallest parts grow most.
+const (
+	recordsMax      = 1_000_000
+	columnsMax      = 100_000
+	headersBytesMax = 4 << 20
+)
+
+var errEmpty = errors.New("the file has no messages")
+
+var errLongHeaders = fmt.Errorf("the headers are longer than %d MiB", headersBytesMax>>20)
 
 var errTooMany = fmt.Errorf("the file has more than %d messages: split it into smaller files", recordsMax)
 
-// File is the parsed content of a file.
+// File is an opened file. It holds the text, and parses one record at a time.
 type File struct {
-	Entries []Entry
+	records iter.Seq2[Entry, error]
 	// Ignored lists the columns of a CSV file that are not imported.
 	Ignored []string
 	// Untyped is true if each value is a CSV row, in which all cells have become JSON strings.
 	Untyped bool
 }
 
-// Read parses JSON lines, a JSON array or CSV. If whole is set, each object or row becomes the JSON
+// Open recognizes JSON lines, a JSON array or CSV. If whole is set, each object or row becomes the JSON
 // value of a record, even if it has fields named key and value.
-func Read(data []byte, whole bool) (f File, err error) {
+func Open(data []byte, whole bool) (f File, err error) {
 	if bytes.HasPrefix(data, []byte("PK\x03\x04")) || bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")) {
 		return f, errors.New("the file is a workbook or an archive: save it as CSV in UTF-8")
 	}
@@ -34,14 +42,35 @@ func Read(data []byte, whole bool) (f File, err error) {
 	if err != nil {
 		return f, err
 	}
-	if first := strings.TrimSpace(text); len(first) > 0 && (first[0] == '{' || first[0] == '[') {
-		f.Entries, err = readJSON([]byte(text), whole)
-	} else if len(first) > 0 {
-		f, err = readCSV(text, whole)
-		f.Untyped = whole
+	first := strings.TrimSpace(text)
+	switch {
+	case first == "":
+		return f, errEmpty
+	case first[0] == '{' || first[0] == '[':
+		return File{records: jsonRecords([]byte(text), whole)}, nil
 	}
-	if err == nil && len(f.Entries) == 0 {
-		err = errors.New("the file has no messages")
+	return openCSV(text, whole)
+}
+
+// Each calls visit for each record. It returns the first error of the file or of visit. Each call starts at the
+// beginning of the file, and passes new records, whose bytes visit must not modify.
+func (f File) Each(visit func(Entry) error) error {
+	count := 0
+	for e, err := range f.records {
+		if err != nil {
+			return err
+		}
+		count++
+		if count > recordsMax {
+			return errTooMany
+		}
+		err = visit(e)
+		if err != nil {
+			return err
+		}
 	}
-	return f, err
+	if count == 0 {
+		return errEmpty
+	}
+	return nil
 }

@@ -27,13 +27,16 @@ func shown(key, value []byte, headers []kgo.RecordHeader) string {
 }
 
 func read(text string, whole bool) string {
-	f, err := Read([]byte(text), whole)
+	var all []string
+	f, err := Open([]byte(text), whole)
+	if err == nil {
+		err = f.Each(func(e Entry) error {
+			all = append(all, shown(e.Key, e.Value, e.Headers))
+			return nil
+		})
+	}
 	if err != nil {
 		return "error: " + err.Error()
-	}
-	var all []string
-	for _, e := range f.Entries {
-		all = append(all, shown(e.Key, e.Value, e.Headers))
 	}
 	return strings.Join(all, " ")
 }

@@ -22,7 +22,7 @@ func (r *rows) next() (row []string, line int, err error) {
 		line = r.linesRead + 1
 		row, rest, err := r.dialect.Row(nil, r.text)
 		if err != nil {
-			return nil, line, quoteError(line+strings.Count(r.text[:len(r.text)-len(rest)], "\n"), err)
+			return nil, line, rowError(line+strings.Count(r.text[:len(r.text)-len(rest)], "\n"), err)
 		}
 		cells := strings.Join(row, "")
 		r.text = rest
@@ -34,7 +34,10 @@ func (r *rows) next() (row []string, line int, err error) {
 	return nil, 0, nil
 }
 
-func quoteError(line int, err error) error {
+func rowError(line int, err error) error {
+	if errors.Is(err, csvscan.ErrTooManyCells) {
+		return fmt.Errorf("line %d has more than %d columns", line, columnsMax)
+	}
 	if errors.Is(err, csvscan.ErrUnclosedQuote) {
 		return fmt.Errorf("line %d has an unterminated quote", line)
 	}

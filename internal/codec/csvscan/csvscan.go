@@ -13,6 +13,7 @@ import (
 var (
 	ErrUnclosedQuote  = errors.New("a quoted value does not end")
 	ErrTextAfterQuote = errors.New("a quoted value is followed by other text")
+	ErrTooManyCells   = errors.New("a row has too many values")
 )
 
 // Dialect describes the syntax of a text. A quote in a cell that does not start with one is always an
@@ -25,6 +26,8 @@ type Dialect struct {
 	SkipSpaces bool
 	// LazyQuotes makes a quote within a quoted cell an ordinary character, unless the cell can end there.
 	LazyQuotes bool
+	// CellsMax limits the cells of a row, each of which takes memory even if it is empty. Zero means no limit.
+	CellsMax int
 }
 
 // Row appends the cells of the first row of text to row, and returns the text after its line break.
@@ -35,6 +38,9 @@ func (d *Dialect) Row(row []string, text string) (_ []string, rest string, err e
 		end, err := d.cellEnd(text)
 		if err != nil {
 			return row, text[end:], err
+		}
+		if d.CellsMax > 0 && len(row) >= d.CellsMax {
+			return row, text, ErrTooManyCells
 		}
 		row = append(row, unquote(text[:end]))
 		text = text[end:]
