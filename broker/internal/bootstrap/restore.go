@@ -47,6 +47,8 @@ type Restore struct {
 	// Drill keeps the restored connectors and mirrors paused. Without it, they are paused only if the
 	// original cluster may still be writing to Store.
 	Drill bool
+	// RequireSecurity makes a broker reject a backup whose users or ACLs it would not enforce.
+	RequireSecurity bool
 }
 
 // at returns the value for catalog.Origin.At.
@@ -132,6 +134,9 @@ func (r *Restorer) restoreRecords(ctx context.Context) ([]metarecord.Record, err
 	if err != nil {
 		return nil, restore.AdviseEarlier(ctx, r.source, cut.Point, err)
 	}
+	if err := r.checkSecurity(img); err != nil {
+		return nil, err
+	}
 	if r.cfg.Store == nil && slices.Contains(brokers, r.cfg.Settings.NodeID) && restore.HasTiered(img) {
 		return nil, restore.ErrNoStore
 	}
@@ -141,6 +146,20 @@ func (r *Restorer) restoreRecords(ctx context.Context) ([]metarecord.Record, err
 		records = append(records, restore.DrillRecord())
 	}
 	return append(slices.DeleteFunc(records, keystate.IsReplaced), ring...), err
+}
+
+// checkSecurity implements Restore.RequireSecurity.
+func (r *Restorer) checkSecurity(img *metaimage.Image) error {
+	const remedy = ", so every client could read all topics: pass the properties of a secured node with --config, " +
+		"or add --allow-open"
+	switch set := r.cfg.Settings; {
+	case !r.cfg.Restore.RequireSecurity || !set.IsBroker:
+	case !set.Authorize && len(img.Rules()) > 0:
+		return errors.New("the backup has ACLs, but this node has no authorizer" + remedy)
+	case !set.Secured() && len(slices.Collect(img.Scrams())) > 0:
+		return errors.New("the backup has users, but this node authenticates no client" + remedy)
+	}
+	return nil
 }
 
 // isDrill implements Restore.Drill. img is the metadata of the restore point.
@@ -196,6 +215,9 @@ func (r *Restorer) Download(
 	origin, restored := catalog.OriginOf(img)
 	if !restored {
 		return false, errors.New("cannot restore: a controller without --restore has bootstrapped this cluster: check that --voters and --join list only the new cluster's nodes, and start each of those with new log directories and --restore")
+	}
+	if err := r.checkSecurity(img); err != nil { // a broker without the controller role has not read the backup
+		return false, fmt.Errorf("cannot restore: %w", err)
 	}
 	if !set.IsBroker || len(restore.Pending(img, set.NodeID)) == 0 {
 		return false, nil

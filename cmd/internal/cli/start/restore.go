@@ -15,7 +15,8 @@ import (
 
 // restoreFlags holds the flags that restore a backup.
 type restoreFlags struct {
-	url, at string
+	url, at   string
+	allowOpen bool
 	broker.Restore
 }
 
@@ -24,6 +25,8 @@ func (r *restoreFlags) add(c *cobra.Command) {
 	f.StringVar(&r.url, "restore", "", "build a new cluster from the backup in this object store, which was the old cluster's moldau.store.url")
 	f.StringVar(&r.at, "at", "", "restore the newest restore point up to this time: a date, Unix milliseconds, or a duration such as -1h")
 	f.BoolVar(&r.AllowPartial, "allow-partial", false, "restore the restore point even if it has an older state of some partitions, and omit the records whose objects are damaged")
+	f.BoolVar(&r.allowOpen, "allow-open", false,
+		"restore a backup that has users or ACLs, although this node does not enforce them")
 	f.BoolVar(&r.Drill, "drill", false, "keep the restored connectors and mirrors paused, as they are if the original cluster is still running")
 	f.Int32SliceVar(&r.Brokers, "restore-brokers", nil, "IDs of the brokers that receive the restored partitions (default: the voters)")
 	f.StringVar(&r.Cluster, "source-cluster", "", "ID of the cluster to restore, if the store has the backups of several")
@@ -32,7 +35,8 @@ func (r *restoreFlags) add(c *cobra.Command) {
 // open returns the restore that the flags describe, or nil without --restore.
 func (r *restoreFlags) open(c *cobra.Command) (_ *broker.Restore, err error) {
 	if r.url == "" {
-		for _, name := range []string{"at", "allow-partial", "drill", "restore-brokers", "source-cluster"} {
+		flags := []string{"at", "allow-open", "allow-partial", "drill", "restore-brokers", "source-cluster"}
+		for _, name := range flags {
 			if c.Flags().Changed(name) {
 				return nil, clikit.Usagef("--%s requires --restore", name)
 			}
@@ -46,6 +50,7 @@ func (r *restoreFlags) open(c *cobra.Command) (_ *broker.Restore, err error) {
 		return nil, err
 	}
 	r.AtText = r.at
+	r.RequireSecurity = !r.allowOpen
 	if r.Store, err = storeurl.Open(context.Background(), r.url); err != nil {
 		return nil, fmt.Errorf("--restore: %w", err)
 	}
