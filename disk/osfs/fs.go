@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	filePerm = 0o644
-	dirPerm  = 0o755
+	filePerm = 0o640 // other users must not read the data
+	dirPerm  = 0o750
 )
 
 // New returns the host's file system.

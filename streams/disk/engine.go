@@ -53,7 +53,7 @@ func pathOf(dir, app, store string, partition int32) string {
 
 // create opens a database, which need not exist.
 func (e *Engine) create(path string) (*kv, error) {
-	if err := os.MkdirAll(path, 0o755); err != nil {
+	if err := os.MkdirAll(path, 0o750); err != nil {
 		return nil, err
 	}
 	return e.open(path, nil)

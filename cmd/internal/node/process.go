@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net/url"
 	"os"
 	"os/signal"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/cmd/internal/node/systemd"
 	"github.com/moldau/moldau/internal/base/profilelabel"
+	"github.com/moldau/moldau/internal/security/privatedir"
 	"github.com/moldau/moldau/internal/service"
 )
 
@@ -60,6 +62,7 @@ func (p *Process) Run() error {
 	for _, w := range slices.Concat(p.Warnings, cfg.UseMisread(hasFiles), cfg.AtStart(hasFiles)) {
 		logger.Warn(w)
 	}
+	restrictDirectories(cfg, logger)
 
 	signals := make(chan os.Signal, 2)
 	if p.Stop == nil {
@@ -123,6 +126,22 @@ func (p *Process) Run() error {
 		return unreachable
 	}
 	return err
+}
+
+// restrictDirectories closes the node's existing directories to other users. New ones are created closed.
+func restrictDirectories(cfg *config.Broker, logger *slog.Logger) {
+	dirs := append(slices.Clone(cfg.LogDirs), cfg.MetadataDir)
+	for _, store := range []string{cfg.StoreURL, cfg.BundleStoreURL} {
+		u, err := url.Parse(store)
+		if err == nil && u.Scheme == "file" {
+			dirs = append(dirs, u.Path)
+		}
+	}
+	for _, dir := range slices.Compact(dirs) {
+		if err := privatedir.Restrict(dir); err != nil {
+			logger.Warn("cannot close a data directory to other users", "error", err)
+		}
+	}
 }
 
 // hasFiles reports whether a directory exists and is not empty.

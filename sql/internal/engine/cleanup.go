@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/security/privatedir"
 	"github.com/moldau/moldau/sql/internal/setting"
 )
 
@@ -38,7 +39,11 @@ func (e *Engine) findStateDir() string {
 		dir = filepath.Join(cache, "moldau", "sql")
 	}
 	own, _ := url.Parse(e.host.URL) // the host has bound this address
-	return filepath.Join(dir, url.PathEscape(e.clusterID)+"-"+own.Port())
+	dir = filepath.Join(dir, url.PathEscape(e.clusterID)+"-"+own.Port())
+	if err := privatedir.Restrict(dir); err != nil {
+		e.host.Logger.Warn("cannot close the state directory to other users", "error", err)
+	}
+	return dir
 }
 
 // remove deletes the local state, the group and the internal topics of a terminated query. The group
