@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	aclTTL = 10 * time.Second // how long the cluster's ACLs are cached
-	idsMax = 100_000          // maximum number of cached topic names
+	aclTTL = 2 * time.Second // how long the cluster's ACLs are cached
+	idsMax = 100_000         // maximum number of cached topic names
 )
 
 // aclCache caches the cluster's ACLs. The service uses them for callers that the cluster cannot

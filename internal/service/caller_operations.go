@@ -63,6 +63,7 @@ const topicsPerQueryMax = 1000
 func (c *Caller) operationsOn(ctx context.Context, topics []string) (map[string]int32, error) {
 	granted := make(map[string]int32, len(topics))
 	var missing []string
+	c.expirePermissions()
 	c.mu.Lock()
 	for _, topic := range topics {
 		if operations, known := c.operations[topic]; known {
@@ -112,6 +113,19 @@ func (c *Caller) fetchOperations(ctx context.Context, topics []string) (map[stri
 		}
 	}
 	return granted, nil
+}
+
+// expirePermissions limits the age of the cached permissions. The next query also reveals a removed user,
+// because the brokers have closed its connections.
+func (c *Caller) expirePermissions() {
+	now := c.clock.Mono()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.Sub(c.cachedSince) >= permissionsTTL {
+		c.cachedSince = now
+		c.operations = nil
+		c.describesCluster.Store(nil)
+	}
 }
 
 // ForgetOperations makes the next call of May or MayDescribeCluster query the cluster again.

@@ -25,6 +25,7 @@ import (
 const (
 	callersMax      = 1000             // maximum number of cached callers, each with its own client
 	callerTTL       = time.Minute      // how long a successful authentication is cached
+	permissionsTTL  = time.Second      // how long the permissions of a caller are cached
 	cachedTopicsMax = 1000             // maximum number of topics with cached permissions, per caller
 	callerTimeout   = 10 * time.Second // timeout for requests to the cluster
 )
@@ -59,8 +60,10 @@ type Caller struct {
 	authenticated chan struct{} // closed when authentication has completed
 	err           error
 
-	mu         sync.Mutex
-	operations map[string]int32 // authorized operations by topic, as bit sets; they expire with the caller
+	mu          sync.Mutex
+	operations  map[string]int32 // authorized operations by topic, as bit sets
+	clock       clock.Clock
+	cachedSince clock.Mono // no entry of operations or describesCluster is older
 }
 
 // Authorization returns the Authorization header with which the caller authenticated, for requests
@@ -182,6 +185,7 @@ func (c *callers) identify(r *http.Request, shown string, session bool) (*Caller
 		old = c.evict(now)
 		caller = &Caller{Name: cmp.Or(creds.name, shown), expires: now.Add(callerTTL), authenticated: make(chan struct{}), header: creds.header, checked: now}
 		caller.who.Principal = acl.User(creds.name)
+		caller.clock = c.host.Clock
 		caller.key, caller.as = creds.key, creds.as
 		caller.valid, caller.revoke = context.WithCancel(context.Background())
 		c.cache[creds.key] = caller

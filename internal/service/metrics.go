@@ -92,6 +92,7 @@ func (c *Caller) MayDescribeCluster(ctx context.Context) (bool, error) {
 		a, err := c.rules.rules(ctx)
 		return err == nil && a.Allowed(c.who, acl.Describe, acl.Cluster, acl.ClusterName), err
 	}
+	c.expirePermissions()
 	if known := c.describesCluster.Load(); known != nil {
 		return *known, nil
 	}
