@@ -171,7 +171,7 @@ func shown(e *Entry, text string) string {
 			start = i
 		}
 	}
-	return masked.String() + redact.URL(text[start:])
+	return redact.URLs(masked.String() + redact.URL(text[start:]))
 }
 
 // unsetReplicaTarget reports whether e is ownership.ReplicasProperty, and the topic does not set it.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/audit"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // auditNameBytesMax limits the text of a caller in an audit entry.
@@ -33,7 +34,8 @@ type auditKey struct{}
 // Denied requests are recorded without this call.
 func Audit(ctx context.Context, resource, name string) {
 	if note := noteOf(ctx); note != nil {
-		note.resource, note.name = resource, name
+		note.resource = resource
+		note.name = redact.URLs(name)
 	}
 }
 

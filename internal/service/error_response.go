@@ -3,6 +3,8 @@ package service
 import (
 	"encoding/json"
 	"net/http"
+
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // Refuse writes an error response in the format that the registry and Connect share:
@@ -17,5 +19,5 @@ func Refuse(w http.ResponseWriter, status, code int, message string) {
 	_ = e.Encode(struct { // fails only if the client has disconnected
 		Code    int    `json:"error_code"`
 		Message string `json:"message"`
-	}{code, message})
+	}{code, redact.URLs(message)})
 }

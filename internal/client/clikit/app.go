@@ -18,6 +18,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/security/denial"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // Exit statuses.
@@ -109,7 +110,7 @@ func (a *App) Execute(root *cobra.Command, args []string) int {
 		}
 		a.started = true // a failed write is not a usage error, even for --help
 	}
-	message := strings.Join(strings.Fields(err.Error()), " ")
+	message := redact.URLs(strings.Join(strings.Fields(err.Error()), " "))
 	if !a.started || errors.As(err, new(usageError)) {
 		fmt.Fprintf(a.Err, "moldau: %s\nTry '%s --help'.\n", withEquivalent(message, command, args), command.CommandPath())
 		return ExitUsage

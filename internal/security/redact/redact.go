@@ -27,10 +27,14 @@ func URL(address string) string {
 	return address[:start] + Mask + address[at:]
 }
 
+// secretWords end the names of the options that hold secrets.
+const secretWords = `password|passwd|pwd|secret|token|api[-_.]?key|(?:access|account)[-_.]?key|` +
+	`authorization|cookie|signature`
+
 // The patterns of secrets within text.
 var (
 	userInfo = regexp.MustCompile(`(://[^\s/:@]*:)\S+@|(://)[^\s/:@]+@`)
-	option   = regexp.MustCompile(`(?i)((?:password|passwd|pwd|secret|token|api[-_.]?key|(?:access|account)[-_.]?key|authorization|cookie|signature|[?&](?:key|sig|code))["']?\s*[=:]\s*)[^\n]+`)
+	option   = regexp.MustCompile(`(?i)((?:` + secretWords + `|[?&](?:key|sig|code))["']?\s*[=:]\s*)[^\n]+`)
 )
 
 // Text masks the credentials of URLs, and options such as password=… in connection strings, queries

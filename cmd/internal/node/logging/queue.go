@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 const (
@@ -133,9 +134,21 @@ func NewLogger(w io.Writer, cfg *config.Broker) *slog.Logger {
 
 // NewHandler returns a text or JSON handler, as cfg specifies.
 func NewHandler(w io.Writer, cfg *config.Broker, level slog.Leveler) slog.Handler {
-	options := &slog.HandlerOptions{Level: level}
+	options := &slog.HandlerOptions{Level: level, ReplaceAttr: maskURLs}
 	if cfg.LogFormat == "json" {
 		return slog.NewJSONHandler(w, options)
 	}
 	return slog.NewTextHandler(w, options)
+}
+
+// maskURLs masks the secrets within the URLs of a message or an attribute. Libraries quote URLs in their errors.
+func maskURLs(_ []string, a slog.Attr) slog.Attr {
+	if kind := a.Value.Kind(); kind != slog.KindString && kind != slog.KindAny {
+		return a
+	}
+	text := a.Value.String()
+	if masked := redact.URLs(text); masked != text {
+		return slog.String(a.Key, masked)
+	}
+	return a
 }

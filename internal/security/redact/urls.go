@@ -1,0 +1,90 @@
+package redact
+
+import (
+	"regexp"
+	"strings"
+)
+
+const hostAndPort = `(\[[^\]]*\]|\$\{[^}]*\}|[^:,;]*)(:(\d*|\$\{[^}]*\}))?`
+
+var (
+	// urlInText ends at a backslash, so that a masked JSON string or log line remains valid.
+	urlInText = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9+.:-]*://[^\s"\\]+`)
+	// nextURL separates the elements of a list.
+	nextURL = regexp.MustCompile(`,[a-zA-Z][a-zA-Z0-9+.-]*://`)
+	// hostsOnly matches an authority without credentials. Any other one has a password with a slash.
+	hostsOnly = regexp.MustCompile(`^` + hostAndPort + `(,` + hostAndPort + `)*(;.*)?$`)
+	// tokenScheme matches the schemes whose user name is a secret if there is no password.
+	tokenScheme = regexp.MustCompile(`(?i)^(http|ws|redis)`)
+	// parameter has one alternative for queries, and one for the lists of JDBC and Azure.
+	parameter = regexp.MustCompile(`(?i)([?&](?:[\w.-]*(?:` + secretWords + `)|key|sig|code)=)([^&]+)|` +
+		`(;[\w.-]*(?:` + secretWords + `)=)([^;]+)`)
+	reference = regexp.MustCompile(`^\$\{[^}]*\}$`)
+)
+
+// URLs masks the passwords and the secret parameters of the URLs within a text. Unlike Text, it changes
+// nothing else, so it suits log lines and values that must remain usable. A reference such as
+// ${env:PASSWORD} is not a secret.
+func URLs(text string) string {
+	if !strings.Contains(text, "://") {
+		return text
+	}
+	return urlInText.ReplaceAllStringFunc(text, maskList)
+}
+
+func maskList(list string) string {
+	if next := nextURL.FindStringIndex(list); next != nil {
+		return maskURL(list[:next[0]]) + "," + maskList(list[next[0]+1:])
+	}
+	return maskURL(list)
+}
+
+func maskURL(address string) string {
+	scheme, rest, _ := strings.Cut(address, "://")
+	authority := rest[:authorityLength(rest)]
+	at := strings.LastIndexByte(authority, '@')
+	if at < 0 && !hostsOnly.MatchString(authority) {
+		at = strings.LastIndexByte(rest, '@')
+	}
+	if at >= 0 {
+		rest = maskUserInfo(scheme, rest[:at]) + rest[at:]
+	}
+	return scheme + "://" + parameter.ReplaceAllStringFunc(rest, func(pair string) string {
+		name, value, _ := strings.Cut(pair, "=")
+		return name + "=" + maskSecret(value)
+	})
+}
+
+// authorityLength returns the offset of the path or the query. References can contain slashes.
+func authorityLength(rest string) int {
+	inReference := false
+	for i, c := range rest {
+		inReference = (inReference && c != '}') || strings.HasPrefix(rest[i:], "${")
+		if !inReference && (c == '/' || c == '?') {
+			return i
+		}
+	}
+	return len(rest)
+}
+
+func maskUserInfo(scheme, userInfo string) string {
+	afterUser := 0
+	if strings.HasPrefix(userInfo, "${") {
+		afterUser = strings.IndexByte(userInfo, '}') + 1
+	}
+	if colon := strings.IndexByte(userInfo[afterUser:], ':'); colon >= 0 {
+		password := afterUser + colon + 1
+		return userInfo[:password] + maskSecret(userInfo[password:])
+	}
+	if tokenScheme.MatchString(scheme) {
+		return maskSecret(userInfo)
+	}
+	return userInfo
+}
+
+func maskSecret(secret string) string {
+	if secret == "" || reference.MatchString(secret) {
+		return secret
+	}
+	return Mask
+}

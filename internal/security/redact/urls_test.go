@@ -1,0 +1,32 @@
+package redact
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestURLs(t *testing.T) {
+	for _, pattern := range []string{
+		"jdbc:postgresql://ann:<s3cret>@host:5432/db?ssl=true",
+		"jdbc:mysql://host/db?user=ann&password=<s3;cret>&ssl=true",
+		"jdbc:postgresql://host/db?sslpassword=<s3cret>",
+		"jdbc:sqlserver://host:1433;Password=<s3cret>;a=b",
+		"http://a:1,https://ann:<s3cret>@b:2,https://<token>@c",
+		"mongodb://ann:<s3@cret>@a:1,b:2/?replicaSet=x&tlsCertificateKeyFilePassword=<s3cret>",
+		"redis://:<s3cret>@host", "ftp://ann:<s3/cret>@host", "azblob://box?account=a&sig=<s3cret>",
+		`{"url":"https://host/feed?api_key=<s3cret>","next":"http://ann:<s3cret>@host\n"}`,
+		"cannot reach http://ann:<s3cret>@host: connection refused",
+		"http://${env:USER}:<s3cret>@host", "http://ann:${file:/etc/a:b}@host/?token=${env:TOKEN}",
+		"http://host:8080/users/ann@example.com", "http://[::1]:1/a@b", "abfss://box@account/path",
+		"postgres://ann@host/db", "SELECT * FROM t WHERE token=5 AND password = 'x'",
+	} {
+		var want strings.Builder
+		for i, part := range strings.FieldsFunc(pattern, func(r rune) bool { return r == '<' || r == '>' }) {
+			want.WriteString([]string{part, Mask}[i%2])
+		}
+		text := strings.NewReplacer("<", "", ">", "").Replace(pattern)
+		if got := URLs(text); got != want.String() || URLs(got) != got {
+			t.Errorf("URLs(%q) = %q, want %q", text, got, want.String())
+		}
+	}
+}
