@@ -79,7 +79,6 @@ func settings() []service.Setting {
 		{Name: "session.timeout.ms", Kind: service.Millis, Default: "10000", Doc: "Time without heartbeats after which a worker's tasks are reassigned."},
 		{Name: "heartbeat.interval.ms", Kind: service.Millis, Default: "3000", Doc: "Interval between heartbeats to the group coordinator."},
 		{Name: "rebalance.timeout.ms", Kind: service.Millis, Default: "60000", Doc: "How long workers may take to rejoin the group during a rebalance."},
-		{Name: "config.providers.allowed.paths", Kind: service.List, Doc: "Directories from which ${file:…}, ${dir:…} and MongoDB connection strings may read. If empty, all directories are allowed."},
 	}
 	for _, side := range []string{"key", "value"} {
 		for _, key := range converterSettings() {
@@ -101,7 +100,7 @@ func settings() []service.Setting {
 	} {
 		rows = append(rows, service.Setting{Name: name, Kind: service.Ignored})
 	}
-	return slices.Concat(rows, clientSettings(), securitySettings())
+	return slices.Concat(rows, reachSettings(), clientSettings(), securitySettings())
 }
 
 // converterSettings returns the properties of all converters.
@@ -199,7 +198,7 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 	}, worker.Edges{
 		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger,
 		HTTP:    httpclient.WithoutProxy(h.HTTP()), // converters call the registry directly, like the other services
-		Secrets: Secrets(h),
+		Secrets: Secrets(h, h.Shared()),
 		Offsets: offsets, OffsetLog: offsetLog, Report: herd.Report, Topic: herd.Topic, Moved: recordCounter(h),
 	})
 	reading, stop := context.WithCancel(h.Life) // keep reading statuses and offsets until the last task has stopped

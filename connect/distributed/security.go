@@ -2,7 +2,6 @@ package distributed
 
 import (
 	"net/http"
-	"os"
 	"path"
 	"strings"
 
@@ -39,14 +38,6 @@ func overridePolicy(set *service.Settings) map[string]string {
 		}
 	}
 	return out
-}
-
-// Secrets returns the resolver for references in connector configurations.
-func Secrets(h *service.Host) *worker.Secrets {
-	s := &worker.Secrets{ReadFile: h.ReadFile, Getenv: os.LookupEnv, Paths: h.Settings.List("config.providers.allowed.paths")}
-	s.HostIdentity = h.Settings.Bool("connector.host.identity.enable")
-	s.Declared = h.Settings.Providers(s.ReadAllowed, os.LookupEnv)
-	return s
 }
 
 // restrictAdmin removes the /admin routes if admin.listeners is empty.

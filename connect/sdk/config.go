@@ -42,6 +42,8 @@ type Key struct {
 	Max        int64
 	Doc        string // one sentence that includes the unit
 	Group      string
+	// Path marks a value that names a file or a directory of the worker. See Host.Files.
+	Path bool
 	// Check validates a value that has passed the type check. It may be nil.
 	Check func(value string) error
 }
@@ -63,6 +65,8 @@ func PartitionKey(partition map[string]any) string {
 
 // Host is what the worker's operator lets a connector use of the worker's host.
 type Host struct {
+	// Files opens the files that properties name. The worker has checked those of Key.Path and Connector.Paths.
+	Files Files
 	// ReadFile reads a file that a connection string names. If it is nil, any file may be read.
 	ReadFile func(name string) ([]byte, error)
 	// Identity permits the use of the host's own cloud credentials and of its metadata service.

@@ -37,6 +37,9 @@ type Connector struct {
 	// Adapt adds the defaults of a Java class to values, where they differ from this connector's
 	// defaults. It may be nil.
 	Adapt func(class string, values map[string]string)
+	// Paths returns the files and directories of the worker that a configuration names, in addition to the
+	// properties with Key.Path. The configuration may be invalid. Paths must not access files, and may be nil.
+	Paths func(c *Config) []Path
 	// Check validates the configuration as a whole: whether the properties are consistent, whether
 	// the server is reachable, and whether permissions are missing. Each Problem names the property
 	// that it concerns. Check may be nil.

@@ -18,9 +18,10 @@ import (
 type Secrets struct {
 	ReadFile func(name string) ([]byte, error)
 	Getenv   func(name string) (string, bool)
-	// Paths lists the directories from which files may be read. If it is empty, all directories are
-	// allowed.
-	Paths []string
+	// Files limits the files that properties name, and Referenced limits those of references.
+	Files, Referenced sdk.Files
+	// CheckVariable returns an error if references may not read a variable. If it is nil, they may read all.
+	CheckVariable func(name string) error
 	// Declared resolves references with the providers that the worker declares. If it is nil, the
 	// providers are file, dir and env.
 	Declared func(provider, path, key string) (string, error)
@@ -32,7 +33,8 @@ type Secrets struct {
 func (w *Worker) plan(resolved map[string]string) (*Plan, []sdk.Problem) {
 	p, wrong := NewPlan(w.Connectors, w.Converters, resolved)
 	if p != nil && w.Secrets != nil {
-		p.Own.Host = sdk.Host{ReadFile: w.Secrets.ReadAllowed, Identity: w.Secrets.HostIdentity}
+		p.Own.Host = sdk.Host{Files: w.Secrets.Files, ReadFile: w.Secrets.ReadAllowed, Identity: w.Secrets.HostIdentity}
+		wrong = append(wrong, p.pathProblems()...)
 	}
 	return p, wrong
 }
@@ -78,6 +80,11 @@ func (s *Secrets) find(provider, path, key string) (string, error) {
 		if key != "" {
 			path = key // ${env::NAME} is Kafka's form
 		}
+		if s.CheckVariable != nil {
+			if err := s.CheckVariable(path); err != nil {
+				return "", err
+			}
+		}
 		value, ok := s.Getenv(path)
 		if !ok {
 			return "", fmt.Errorf("the environment variable %s is not set on the worker", path)
@@ -118,16 +125,10 @@ func (s *Secrets) find(provider, path, key string) (string, error) {
 	return "", fmt.Errorf("unknown config provider %s: must be file, dir or env", provider)
 }
 
-// ReadAllowed reads a file if Paths allows it.
+// ReadAllowed reads a file if Referenced allows it.
 func (s *Secrets) ReadAllowed(name string) ([]byte, error) {
-	name = filepath.Clean(name)
-	allowed := len(s.Paths) == 0
-	for _, p := range s.Paths {
-		rest, err := filepath.Rel(p, name)
-		allowed = allowed || err == nil && rest != ".." && !strings.HasPrefix(rest, "../")
+	if s.Referenced.Limited() {
+		return s.Referenced.ReadFile(name)
 	}
-	if !allowed {
-		return nil, fmt.Errorf("%s is outside the directories that the worker allows", name)
-	}
-	return s.ReadFile(name)
+	return s.ReadFile(filepath.Clean(name))
 }

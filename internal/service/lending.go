@@ -16,8 +16,19 @@ import (
 func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // admitsNetwork reports whether other hosts can use a listener without a client certificate.
-func (s *Settings) admitsNetwork(a address) bool {
-	return !isLoopback(a.host) && (!a.secured() || s.clientAuth(a.name) != "required")
+func (s *Settings) admitsNetwork(a address) bool { return !isLoopback(a.host) && s.admitsAll(a) }
+
+func (s *Settings) admitsAll(a address) bool {
+	return !a.secured() || s.clientAuth(a.name) != "required"
+}
+
+// Shared reports whether the service authenticates its callers or listens beyond loopback. Its callers must
+// then not be trusted with the host.
+func (h *Host) Shared() bool {
+	all, _ := h.Settings.addresses() // the service would not have started
+	return h.method() != "NONE" || slices.ContainsFunc(all, func(a address) bool {
+		return !isLoopback(a.host) || !h.Settings.admitsAll(a)
+	})
 }
 
 // checkLending returns an error if the service would lend its credentials to the callers of a listener

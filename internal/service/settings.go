@@ -173,19 +173,35 @@ func (s *Settings) canonical(name string) string {
 
 // Providers returns the configuration providers that config.providers declares, or nil if that
 // setting is not given. The result resolves a reference ${name:path:key}.
-func (s *Settings) Providers(readFile func(string) ([]byte, error), lookupEnv func(string) (string, bool)) func(name, path, key string) (string, error) {
+// checkVariable is that of providers.System.
+func (s *Settings) Providers(
+	readFile func(string) ([]byte, error), lookupEnv func(string) (string, bool), checkVariable func(string) error,
+) func(name, path, key string) (string, error) {
 	if !s.Given("config.providers") {
 		return nil
 	}
-	var given []properties.Property
-	for _, name := range s.withPrefix("config.providers") {
-		given = append(given, properties.Property{Name: name, Value: s.given[name]})
-	}
-	set, err := providers.New(given, providers.System{ReadFile: readFile, LookupEnv: lookupEnv})
+	set, err := s.providers(providers.System{ReadFile: readFile, LookupEnv: lookupEnv, CheckVariable: checkVariable})
 	if err != nil {
 		return func(_, _, _ string) (string, error) { return "", err }
 	}
 	return set.Lookup
+}
+
+// ProviderLists returns the paths and the variables that the parameters of the declared providers list.
+func (s *Settings) ProviderLists() (paths []string, listsVariable func(name string) bool) {
+	set, err := s.providers(providers.System{})
+	if err != nil { // each reference reports it
+		set = new(providers.Set)
+	}
+	return set.ListedPaths(), set.ListsVariable
+}
+
+func (s *Settings) providers(system providers.System) (*providers.Set, error) {
+	var given []properties.Property
+	for _, name := range s.withPrefix("config.providers") {
+		given = append(given, properties.Property{Name: name, Value: s.given[name]})
+	}
+	return providers.New(given, system)
 }
 
 // check returns an error if the value is invalid for the setting.

@@ -31,6 +31,9 @@ func testCompose(n *network) {
 			n.run(service[1], env, "sh", "-c", command).await("Created topic orders")
 			continue
 		}
+		if service[1] == "connect" {
+			env = append(env, "CONNECT_MOLDAU_CONNECTOR_PATHS=/tmp")
+		}
 		all[service[1]] = n.run(service[1], env)
 		all[service[1]].check(fields["test"])
 	}

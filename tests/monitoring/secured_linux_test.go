@@ -109,8 +109,9 @@ func startSecured(t *testing.T) *secured {
 	for _, kind := range childKinds {
 		s.addresses[kind] = ports.Address(t)
 		own := map[string]string{
-			"sql":    "moldau.sql.postgres.listener=" + ports.Address(t) + "\nksql.query.retry.backoff.initial.ms=500",
-			"mirror": "topics=mirrored\nsource.bootstrap.servers=" + source.Kafka,
+			"connect": "moldau.connector.paths=" + s.dir,
+			"sql":     "moldau.sql.postgres.listener=" + ports.Address(t) + "\nksql.query.retry.backoff.initial.ms=500",
+			"mirror":  "topics=mirrored\nsource.bootstrap.servers=" + source.Kafka,
 		}[kind]
 		with = append(with, kind+"="+writeFile(t, s.dir, kind+".properties", keys+"listeners=https://"+s.addresses[kind]+"\n"+own))
 	}

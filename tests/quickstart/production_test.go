@@ -247,7 +247,8 @@ func (p *production) checkApplication() {
 	p.expect("moldau connector list"+as, false, "--allow shop --operation read --topic connect-configs/ --prefixed")
 	p.expect("moldau user create shop --produce orders", false, "already exists")
 	p.expect("moldau user create audit --consume orders --client librdkafka >audit.properties && kcat -F audit.properties -G audit -X auto.offset.reset=earliest -c 1 -q orders", true, "ann")
-	writeFile(p.t, filepath.Join(p.dir, "denied.properties"), "name=denied\nconnector.class=file-sink\ntopics=orders\nfile=/var/lib/moldau/denied.txt\n")
+	writeFile(p.t, filepath.Join(p.dir, "denied.properties"),
+		"name=denied\nconnector.class=file-sink\ntopics=orders\nfile=/var/lib/moldau/connect/denied.txt\n")
 	p.expect("moldau connector create denied.properties", false, "moldau acl add --allow moldau-connect --operation read --topic orders")
 }
 
@@ -262,7 +263,7 @@ func (p *production) checkServices(names []string) {
 		p.await(fmt.Sprintf("curl -sSf --cacert cluster/ca.pem -u admin:%s https://%s:8080/api/clusters/moldau/registry/subjects", password, name), "customers-value")
 	}
 	p.await("moldau connector status archive | grep -o 'kafka[0-9]:8083' | sort -u | wc -l | grep -v '^[012]$'", "")
-	p.await("for host in "+strings.Join(names, " ")+"; do ssh $host 'cat /var/lib/moldau/payments.txt'; done 2>&1 | grep customer | sort -u | wc -l", "2")
+	p.await("for host in "+strings.Join(names, " ")+"; do ssh $host 'cat /var/lib/moldau/connect/payments.txt'; done 2>&1 | grep customer | sort -u | wc -l", "2")
 }
 
 // checkProfiles reads the profiles of one host through the console of another. Each process must itself

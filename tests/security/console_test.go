@@ -149,7 +149,8 @@ func TestDataFlowObeysACLs(t *testing.T) {
 		"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "authentication.method=BASIC",
 		`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="root" password="secret";`,
 	}
-	services := []string{"schema.registry.url=", "moldau.console.sql.url=", "connect.url=" + node.Service(t, "connect", brokers, login...)}
+	worker := node.Service(t, "connect", brokers, append(slices.Clone(login), "moldau.connector.paths="+dir)...)
+	services := []string{"schema.registry.url=", "moldau.console.sql.url=", "connect.url=" + worker}
 	start := func(more ...string) consoleapi.Console {
 		return consoleapi.Console{T: t, URL: node.Service(t, "console", brokers, slices.Concat(login, services, more)...)}
 	}

@@ -15,9 +15,6 @@ import (
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
-// privateTopic must not appear in a response of a secured cluster to a caller without credentials.
-const privateTopic = "salaries"
-
 // probes is all that a secured process serves over HTTP without credentials. The metrics have no names.
 const probes = "/healthz /readyz /metrics"
 
@@ -95,12 +92,7 @@ func TestPortsOfSecuredNode(t *testing.T) {
 	n.succeeds("root", "topic create "+privateTopic)
 	expectPorts(t, n.PID, portsOf(n.Node), "clients kafka: nothing", "controller kafka: nothing",
 		"metrics http: "+probes)
-	login := []string{
-		"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", "authentication.method=BASIC",
-		`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required ` +
-			`username="root" password="secret";`,
-	}
-	expectServicePorts(t, n.Node, login, func(string) (string, string) { return probes, "nothing" })
+	expectServicePorts(t, n.Node, scramLogin(), func(string) (string, string) { return probes, "nothing" })
 }
 
 // The generated cluster has fixed ports, so it runs in a network namespace.

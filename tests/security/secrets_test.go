@@ -74,7 +74,7 @@ func TestPlantedSecretsStayHidden(t *testing.T) {
 	s.moldau("produce", "orders", "--schema="+s.file("string.avsc", `"string"`), "--registry", s.urls["registry"])
 	for name, config := range plantedConnectors(server.URL) {
 		body, _ := json.Marshal(config)
-		s.eventually("PUT", s.urls["connect"]+"/connectors/"+name+"/config", string(body), planted) // root may change the connector
+		s.eventually("PUT", s.urls["connect"]+"/connectors/"+name+"/config", string(body), `"config"`)
 	}
 	for name := range plantedConnectors(server.URL) {
 		s.eventually("GET", s.urls["connect"]+"/connectors/"+name+"/status", "", `"trace"`)

@@ -52,6 +52,9 @@ func (s *stack) start(nodeSettings string, serviceSettings map[string]string) {
 	}
 	for name := range s.urls {
 		settings := "listeners=http://127.0.0.1:0\nmoldau.http.log=all\nmoldau.log.level=debug\n"
+		if name == "connect" {
+			settings += "moldau.connector.paths=DIR\n"
+		}
 		if name == "sql" {
 			settings += "moldau.sql.postgres.listener=127.0.0.1:0\n"
 		}

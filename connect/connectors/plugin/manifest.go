@@ -44,6 +44,7 @@ type property struct {
 	Required bool     `json:"required"`
 	Default  string   `json:"default"`
 	Values   []string `json:"values"`
+	Path     bool     `json:"path"`
 	Min      *int64   `json:"min"`
 	Max      *int64   `json:"max"`
 	Doc      string   `json:"doc"`
@@ -139,6 +140,7 @@ func (p property) check() error {
 
 func (p property) key() sdk.Key {
 	k := sdk.Key{Name: p.Name, Type: cmp.Or(sdk.KeyType(strings.ToUpper(p.Type)), sdk.Text), Need: p.Required, Default: p.Default, OneOf: p.Values, Doc: p.Doc, Group: p.Group}
+	k.Path = p.Path
 	if p.Min != nil || p.Max != nil {
 		k.Min, k.Max = *cmp.Or(p.Min, new(int64(math.MinInt64))), *cmp.Or(p.Max, new(int64(math.MaxInt64)))
 	}

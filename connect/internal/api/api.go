@@ -108,7 +108,7 @@ func (a *api) route(pattern string, admit admission) {
 		}
 		status, body, err := h(r)
 		if err == nil && body != nil {
-			body, err = a.masked(r.Context(), body)
+			body, err = a.masked(r, body)
 		}
 		if err != nil {
 			a.writeError(w, err)

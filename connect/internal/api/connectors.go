@@ -168,6 +168,9 @@ func (a *api) put(r *http.Request, name string, config map[string]string, target
 		return 0, nil, statusError(http.StatusBadRequest, "Connector name configuration (%s) doesn't match connector name in the URL (%s)", given, name)
 	}
 	config["name"] = name
+	if err := a.unmasked(r.Context(), name, config); err != nil {
+		return 0, nil, err
+	}
 	if v := a.Herder.Worker.Validate(r.Context(), config); v.Errors > 0 {
 		return 0, nil, statusError(http.StatusBadRequest, "%s", v.Text())
 	} else {

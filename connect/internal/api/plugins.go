@@ -63,5 +63,8 @@ func (a *api) validate(r *http.Request, config map[string]string) (int, any, err
 	if config["connector.class"] == "" {
 		config["connector.class"] = class
 	}
+	if err := a.unmasked(r.Context(), config["name"], config); err != nil {
+		return 0, nil, err
+	}
 	return http.StatusOK, a.Herder.Worker.Validate(r.Context(), config), nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
 	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/internal/service"
 )
@@ -23,12 +24,20 @@ func auditChange(r *http.Request, connector string) {
 	service.Audit(r.Context(), "Connector", connector)
 }
 
-// masked returns a response without its secrets, unless the caller administers the Connect cluster. It
-// works on the JSON form, so that it covers every route.
-func (a *api) masked(ctx context.Context, body any) (any, error) {
-	administers, _ := a.access.Administers(ctx) // a change is complete, so a failure only masks its response
-	if administers {
+// masked returns a response without its secrets. An administrator of the Connect cluster receives the password
+// properties, as in Kafka Connect, but the secrets within URLs only on request: clients that hide the former
+// display the latter. masked works on the JSON form, so that it covers every route.
+func (a *api) masked(r *http.Request, body any) (any, error) {
+	administers, _ := a.access.Administers(r.Context()) // a change is complete, so a failure only masks its response
+	if administers && r.URL.Query().Get(connectclient.SecretsParameter) == connectclient.ShowSecrets {
 		return body, nil
+	}
+	if administers {
+		var text strings.Builder
+		e := json.NewEncoder(&text)
+		e.SetEscapeHTML(false)
+		err := e.Encode(body)
+		return json.RawMessage(redact.URLs(text.String())), err
 	}
 	text, err := json.Marshal(body)
 	if err != nil {
@@ -39,6 +48,31 @@ func (a *api) masked(ctx context.Context, body any) (any, error) {
 	var tree any
 	err = d.Decode(&tree)
 	return a.masker().mask("", tree), err
+}
+
+// unmasked restores the secrets in the URLs that an administrator has received masked and sends back unchanged.
+// Any other caller must repeat them, because it could send them to another server.
+func (a *api) unmasked(ctx context.Context, name string, config map[string]string) error {
+	var stored map[string]string
+	if c := a.Herder.Connector(name); c != nil {
+		stored = c.Config
+	}
+	for _, key := range sdk.SortedKeys(config) {
+		// A mask counts only in the place of a URL's secret.
+		withSecret := strings.ReplaceAll(config[key], redact.Mask, "secret")
+		if withSecret == config[key] || config[key] == stored[key] || redact.URLs(withSecret) == withSecret {
+			continue
+		}
+		administers, err := a.access.Administers(ctx)
+		if err != nil {
+			return err
+		}
+		if !administers || redact.URLs(stored[key]) != config[key] {
+			return errRepeatSecret(key)
+		}
+		config[key] = stored[key]
+	}
+	return nil
 }
 
 func (a *api) masker() (m masker) {
@@ -83,7 +117,7 @@ func (m masker) mask(name string, value any) any {
 			first, _, _ := strings.Cut(v, ":")
 			return first + ":" + redact.Mask
 		case name != "" && name != "name" && name != "connector" && name != "documentation":
-			return redact.Text(v)
+			return redact.Text(redact.URLs(v))
 		}
 	}
 	return value

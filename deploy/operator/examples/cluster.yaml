@@ -17,3 +17,5 @@ spec:
   superUsers: [admin]
   connect:
     replicas: 1
+    config:
+      moldau.connector.paths: /tmp

@@ -39,7 +39,7 @@ func (o *observer) readConnectors(ctx context.Context) error {
 	names = slices.DeleteFunc(names, func(name string) bool { return !o.covers(ID{Connector, name}) })
 	configs, statuses := make([]map[string]string, len(names)), make([]connectclient.Status, len(names))
 	err = each(len(names), func(i int) (err error) {
-		configs[i], err = o.Connect.Config(ctx, names[i])
+		configs[i], err = o.Connect.ConfigWithSecrets(ctx, names[i])
 		if err == nil {
 			statuses[i], err = o.Connect.Status(ctx, names[i])
 		}

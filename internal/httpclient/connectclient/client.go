@@ -71,6 +71,16 @@ func (c *Client) Config(ctx context.Context, name string) (config map[string]str
 	return config, err
 }
 
+// SecretsParameter with the value ShowSecrets makes a Moldau worker return the secrets within URLs to an administrator.
+const SecretsParameter, ShowSecrets = "moldau.secrets", "show"
+
+// ConfigWithSecrets is like Config, but the secrets within URLs are not masked for an administrator.
+func (c *Client) ConfigWithSecrets(ctx context.Context, name string) (config map[string]string, err error) {
+	path := jsonapi.Path("connectors", name, "config") + "?" + SecretsParameter + "=" + ShowSecrets
+	err = c.call(ctx, http.MethodGet, path, nil, &config)
+	return config, err
+}
+
 // Status returns the states of a connector and its tasks.
 func (c *Client) Status(ctx context.Context, name string) (status Status, err error) {
 	err = c.call(ctx, http.MethodGet, jsonapi.Path("connectors", name, "status"), nil, &status)

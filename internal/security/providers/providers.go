@@ -12,6 +12,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -33,6 +34,8 @@ func Owns(name string) bool { return name == listProperty || strings.HasPrefix(n
 type System struct {
 	ReadFile  func(name string) ([]byte, error)
 	LookupEnv func(name string) (string, bool)
+	// CheckVariable, if not nil, returns an error for a variable that no provider may read.
+	CheckVariable func(name string) error
 }
 
 // provider is one entry of config.providers.
@@ -181,12 +184,32 @@ func (s *Set) Lookup(name, path, key string) (string, error) {
 	return "", fmt.Errorf("%s has no key %q", path, key)
 }
 
+// ListedPaths returns the values of all parameters allowed.paths.
+func (s *Set) ListedPaths() (paths []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.byName)) {
+		paths = append(paths, s.byName[name].paths...)
+	}
+	return paths
+}
+
+// ListsVariable reports whether a parameter allowlist.pattern matches a name.
+func (s *Set) ListsVariable(name string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.byName)), func(p provider) bool {
+		return p.pattern != nil && p.pattern.MatchString(name)
+	})
+}
+
 func (s *Set) variable(p provider, path, name string) (string, error) {
 	if path != "" {
 		return "", errors.New("an environment variable has no path")
 	}
 	if p.pattern != nil && !p.pattern.MatchString(name) {
 		return "", fmt.Errorf("the environment variable %s does not match allowlist.pattern", name)
+	}
+	if s.system.CheckVariable != nil {
+		if err := s.system.CheckVariable(name); err != nil {
+			return "", err
+		}
 	}
 	value, set := s.system.LookupEnv(name)
 	if !set {

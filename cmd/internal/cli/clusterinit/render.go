@@ -293,6 +293,10 @@ func (r renderer) serviceProperties(h host, service string) string {
 		t.line("ksql.streams.state.dir=%s/sql", state)
 		t.line("# PostgreSQL clients also need TLS and a user of the cluster.")
 		t.line("moldau.sql.postgres.listener=%s:%d", r.bindHost(h), postgresPort)
+	case "connect":
+		t.line("# Connectors reach only these directories and variables. Never list the node's files or data.")
+		t.line("moldau.connector.paths=%s/connect/", state)
+		t.line("moldau.connector.variables=")
 	case "console":
 		t.line("moldau.console.name=%s", r.Name)
 	}

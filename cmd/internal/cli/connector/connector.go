@@ -187,8 +187,13 @@ func (s *connectors) statusCommand() *cobra.Command {
 
 func (s *connectors) configCommand() *cobra.Command {
 	c := &cobra.Command{Use: "config NAME", Short: "Print a connector's configuration as JSON", Args: cobra.ExactArgs(1)}
+	show := c.Flags().Bool("show-secrets", false, "do not mask the secrets within URLs, if you administer the workers")
 	c.RunE = s.run(func(ctx context.Context, worker *connectclient.Client, args []string) error {
-		config, err := worker.Config(ctx, args[0])
+		read := worker.Config
+		if *show {
+			read = worker.ConfigWithSecrets
+		}
+		config, err := read(ctx, args[0])
 		if err != nil {
 			return err
 		}

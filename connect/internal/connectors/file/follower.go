@@ -88,7 +88,8 @@ func (f *follower) finished() bool { return f.drained && f.info != nil }
 // Otherwise it returns nil, and the next scan searches for the file.
 func (f *follower) current() (_ os.FileInfo, err error) {
 	if f.file == nil {
-		if f.file, err = os.Open(f.path); errors.Is(err, os.ErrNotExist) {
+		f.file, err = f.task.Config.Host.Files.Open(f.path)
+		if errors.Is(err, os.ErrNotExist) {
 			f.forget()
 			return nil, nil
 		} else if err != nil {

@@ -40,7 +40,7 @@ func (s *sink) Verify(_ context.Context, receipts []sdk.Receipt) (err error) {
 		var old fingerprint
 		_, invalid := fmt.Sscanf(r.Text, fingerprintFormat, &old.name, &old.size, &old.head, &old.tailLength, &old.tail)
 		if invalid == nil && (r.Due || r.Written) && s.mayWrite(old.name) {
-			err = errors.Join(err, inspect(old.name, func(file *os.File, _ int64) error {
+			err = errors.Join(err, s.inspect(old.name, func(file *os.File, _ int64) error {
 				lost, err := old.lostIn(file)
 				if lost {
 					r.Loss = fmt.Sprintf("the file %s no longer has the line at byte %d", old.name, old.size-old.tailLength)
@@ -49,7 +49,7 @@ func (s *sink) Verify(_ context.Context, receipts []sdk.Receipt) (err error) {
 			}))
 		}
 		if r.Written {
-			err = errors.Join(err, inspect(s.last[r.From], func(file *os.File, size int64) error {
+			err = errors.Join(err, s.inspect(s.last[r.From], func(file *os.File, size int64) error {
 				f, err := fingerprintOf(file, size)
 				if err == nil {
 					r.Text = fmt.Sprintf(fingerprintFormat, f.name, f.size, f.head, f.tailLength, f.tail)
@@ -68,7 +68,7 @@ func (s *sink) mayWrite(name string) bool {
 }
 
 // inspect calls f if a name is that of a regular file.
-func inspect(name string, f func(file *os.File, size int64) error) error {
+func (s *sink) inspect(name string, f func(file *os.File, size int64) error) error {
 	info, err := os.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
 		return nil
@@ -76,7 +76,7 @@ func inspect(name string, f func(file *os.File, size int64) error) error {
 	if err != nil {
 		return err
 	}
-	file, err := os.Open(name)
+	file, err := s.task.Config.Host.Files.Open(name)
 	if err != nil {
 		return err
 	}

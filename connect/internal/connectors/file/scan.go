@@ -59,7 +59,7 @@ func (s *source) scan() ([]sdk.Record, error) {
 // identify stores the checksum of a new file's start before the file is read. Without an offset, a
 // task that restarts after a crash would not look for the file among the rotated files.
 func (c *scan) identify(f *follower) {
-	file, err := os.Open(f.path)
+	file, err := c.task.Config.Host.Files.Open(f.path)
 	if err != nil { // reading the file reports the error
 		return
 	}
@@ -276,7 +276,7 @@ func (c *scan) try(f *follower, path string) (bool, error) {
 	if err != nil || !info.Mode().IsRegular() || info.Size() < f.position || path != f.name && c.isFollowed(info) {
 		return false, nil // deleted since the listing, or a different file
 	}
-	file, err := os.Open(path)
+	file, err := c.task.Config.Host.Files.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return false, nil
 	} else if err != nil {

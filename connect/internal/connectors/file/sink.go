@@ -21,7 +21,8 @@ func Sink() *sdk.Connector {
 		Name: "file-sink", Classes: []string{"org.apache.kafka.connect.file.FileStreamSinkConnector"}, Kind: sdk.Sink,
 		About: "writes values to a file, one per line",
 		Config: []sdk.Key{
-			{Name: "file", Need: true, Doc: "The file to append to. ${topic} in the name is replaced with the record's topic."},
+			{Name: "file", Need: true, Path: true,
+				Doc: "The file to append to. ${topic} in the name is replaced with the record's topic."},
 		},
 		Check: func(_ context.Context, c *sdk.Config) []sdk.Problem {
 			dir := filepath.Dir(c.Text("file"))
@@ -78,7 +79,7 @@ func (s *sink) open(name string) (*target, error) {
 			return nil, err
 		}
 	}
-	file, err := os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	file, err := s.task.Config.Host.Files.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +92,7 @@ func (s *sink) open(name string) (*target, error) {
 	if info.Mode().IsRegular() && info.Size() == 0 {
 		s.err = cmp.Or(s.err, syncDir(filepath.Dir(name)))
 	}
-	if endsInLine(name) { // a crash truncated the last line; do not join the next record to it
+	if s.endsInLine(name) { // a crash truncated the last line; do not join the next record to it
 		err = t.WriteByte('\n')
 	}
 	return t, cmp.Or(s.err, err)
@@ -152,12 +153,12 @@ func (s *sink) releaseMoved() error {
 }
 
 // endsInLine reports whether a file's last line has no line break.
-func endsInLine(name string) bool {
+func (s *sink) endsInLine(name string) bool {
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return false
 	}
-	file, err := os.Open(name)
+	file, err := s.task.Config.Host.Files.Open(name)
 	if err != nil { // the worker may have write permission only
 		return false
 	}

@@ -17,6 +17,9 @@ import (
 func Source() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "file-source", Classes: []string{"org.apache.kafka.connect.file.FileStreamSourceConnector"}, Kind: sdk.Source,
+		Paths: func(c *sdk.Config) []sdk.Path {
+			return []sdk.Path{{Key: "file", Name: c.Text("file"), Siblings: true}}
+		},
 		About: "reads lines of text, CSV or JSON from files",
 		Config: []sdk.Key{
 			{Name: "file", Need: true, Doc: "The file, directory or glob pattern to read, such as /data/*.csv."},

@@ -36,6 +36,7 @@ const (
 func Sink() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "iceberg-sink", Classes: []string{"org.apache.iceberg.connect.IcebergSinkConnector", "io.tabular.iceberg.connect.IcebergSinkConnector"}, Kind: sdk.Sink,
+		Paths:  paths,
 		About:  "appends, upserts and deletes rows in the Apache Iceberg tables of a REST catalog",
 		Config: slices.Concat(catalogKeys(), cloudKeys(), tableKeys()),
 		Always: map[string]string{

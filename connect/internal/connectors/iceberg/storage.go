@@ -28,6 +28,7 @@ type storage struct {
 	catalog *catalog
 	// localRoot is the only directory that the catalog may name, or "" if it may name none.
 	localRoot string
+	files     sdk.Files
 	timeout   time.Duration
 	http      *http.Client
 	clouds    *blob.Client
@@ -37,9 +38,16 @@ type storage struct {
 func newStorage(c *sdk.Config, catalog *catalog) *storage {
 	s := &storage{catalog: catalog, timeout: c.Millis("iceberg.request.timeout.ms")}
 	s.http = httpclient.New(httpclient.Options{Redirects: httpclient.FollowRepeats})
+	s.files = c.Host.Files
 	s.clouds = blob.NewClient(c.Host.Identity)
 	s.localRoot, _ = localPath(c.Text(catalogPrefix + "warehouse"))
 	return s
+}
+
+// paths returns the warehouse, if it is in the local file system.
+func paths(c *sdk.Config) []sdk.Path {
+	root, _ := localPath(c.Text(catalogPrefix + "warehouse"))
+	return []sdk.Path{{Key: catalogPrefix + "warehouse", Name: root}}
 }
 
 func localPath(location string) (path string, ok bool) {
@@ -71,7 +79,7 @@ func (s *storage) resolve(location string) (address, error) {
 		if relative, err := filepath.Rel(s.localRoot, path); s.localRoot == "" || err != nil || !filepath.IsLocal(relative) {
 			return address{}, fmt.Errorf("%s is in the local file system: set iceberg.catalog.warehouse to a file: URL that contains it", location)
 		}
-		return address{path: path}, nil
+		return address{path: path}, s.files.Check(path)
 	}
 	scheme, rest, _ := strings.Cut(location, "://")
 	if bucket, key, _ := strings.Cut(rest, "/"); bucket != "" && schemes[scheme] != "" {
@@ -148,7 +156,7 @@ func (s *storage) get(ctx context.Context, t *loaded, location string) ([]byte, 
 		return nil, err
 	}
 	if at.bucket == "" {
-		data, err := os.ReadFile(at.path)
+		data, err := s.files.ReadFile(at.path)
 		if errors.Is(err, os.ErrNotExist) { // its snapshot may have expired since the table was loaded
 			err = sdk.Retriable(err)
 		}

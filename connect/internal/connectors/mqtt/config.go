@@ -70,9 +70,12 @@ func connectionKeys() []sdk.Key {
 		{Name: "mqtt.qos", Type: sdk.Number, Default: "1", Min: 0, Max: 2, Group: "Connection", Doc: "The quality of service. With 0, messages may be lost."},
 		{Name: "mqtt.connect.timeout.seconds", Type: sdk.Number, Default: "30", Min: 1, Max: 3600, Group: "Connection", Doc: "How long to wait for a connection or a packet, in seconds."},
 		{Name: "mqtt.keepalive.interval.seconds", Type: sdk.Number, Default: "60", Min: 1, Max: 1<<16 - 1, Group: "Connection", Doc: "The keep-alive interval, in seconds."},
-		{Name: "mqtt.ssl.trust.store.path", Group: "TLS", Doc: "The PEM, PKCS12 or JKS file with the CA certificates that verify the broker. The default is the system's certificates."},
+		{Name: "mqtt.ssl.trust.store.path", Group: "TLS", Path: true,
+			Doc: "The PEM, PKCS12 or JKS file with the CA certificates that verify the broker. The default is " +
+				"the system's certificates."},
 		{Name: "mqtt.ssl.trust.store.password", Type: sdk.Password, Group: "TLS", Doc: "The password of the truststore."},
-		{Name: "mqtt.ssl.key.store.path", Group: "TLS", Doc: "The PEM, PKCS12 or JKS file with the client's private key and certificate."},
+		{Name: "mqtt.ssl.key.store.path", Group: "TLS", Path: true,
+			Doc: "The PEM, PKCS12 or JKS file with the client's private key and certificate."},
 		{Name: "mqtt.ssl.key.store.password", Type: sdk.Password, Group: "TLS", Doc: "The password of the keystore."},
 		{Name: "mqtt.ssl.key.password", Type: sdk.Password, Group: "TLS", Doc: "The password of the private key."},
 	}

@@ -20,6 +20,7 @@ const (
 func Source() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "mysql-source", Classes: []string{mysqlClass, mariaDBClass}, Kind: sdk.Source,
+		Paths:  debezium.SignalPaths,
 		About:  "captures changes to MySQL and MariaDB tables as Debezium events",
 		Config: slices.Concat(connectionKeys(), captureKeys(), debezium.SignalTopicKeys(), eventKeys()), NoEffect: noEffect(), Accepts: accepts,
 		Always: map[string]string{
@@ -43,9 +44,11 @@ func connectionKeys() []sdk.Key {
 		{Name: "database.password", Type: sdk.Password, Group: group, Doc: "The password of the database user."},
 		{Name: "database.server.id", Type: sdk.Long, Min: 1, Max: 1<<32 - 1, Group: group, Doc: "The server ID with which the connector reads the binlog. It must differ from that of every other server and connector. The default is derived from the connector's name."},
 		{Name: "database.ssl.mode", Default: "preferred", OneOf: []string{"disabled", "preferred", "required", "verify_ca", "verify_identity", "disable", "trust", "verify-ca", "verify-full"}, Group: group, Doc: "Whether to encrypt the connection and how to verify the server's certificate. The last four values are MariaDB's names for disabled, required, verify_ca and verify_identity."},
-		{Name: "database.ssl.truststore", Group: group, Doc: "The file with the CA certificates used to verify the server, in PEM, PKCS #12 or JKS format."},
+		{Name: "database.ssl.truststore", Group: group, Path: true,
+			Doc: "The file with the CA certificates used to verify the server, in PEM, PKCS #12 or JKS format."},
 		{Name: "database.ssl.truststore.password", Type: sdk.Password, Group: group, Doc: "The password of database.ssl.truststore."},
-		{Name: "database.ssl.keystore", Group: group, Doc: "The file with the client certificate and its key, in PEM, PKCS #12 or JKS format."},
+		{Name: "database.ssl.keystore", Group: group, Path: true,
+			Doc: "The file with the client certificate and its key, in PEM, PKCS #12 or JKS format."},
 		{Name: "database.ssl.keystore.password", Type: sdk.Password, Group: group, Doc: "The password of database.ssl.keystore."},
 		{Name: "connect.timeout.ms", Type: sdk.Number, Default: "30000", Min: 1, Max: 3_600_000, Group: group, Doc: "The maximum time to connect and authenticate, in milliseconds."},
 		{Name: "connect.keep.alive.interval.ms", Type: sdk.Number, Default: "60000", Min: 1000, Max: 86_400_000, Group: group, Doc: "How long the server may be silent before the task restarts, in milliseconds. An idle server sends heartbeats, and a query may take longer while the server is running it."},

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,7 +61,10 @@ func connectionConfig(c *sdk.Config) (wire.Config, *sdk.Problem) {
 		settings["ssl.endpoint.identification.algorithm"] = "https"
 	}
 	var err error
-	out.TLS, err = secure.Source{Read: os.ReadFile, Get: func(name string) (string, bool) { text, ok := settings[name]; return text, ok }}.Client()
+	out.TLS, err = secure.Source{Read: c.Host.Files.ReadFile, Get: func(name string) (string, bool) {
+		text, ok := settings[name]
+		return text, ok
+	}}.Client()
 	if err != nil {
 		names := strings.NewReplacer("store.location", "store", "ssl.key.password", "database.ssl.keystore.password")
 		return out, &sdk.Problem{Key: "database.ssl.mode", Text: "cannot load the database.ssl.* files: " + names.Replace(err.Error())}

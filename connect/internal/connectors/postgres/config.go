@@ -20,8 +20,11 @@ func keys() []sdk.Key {
 		{Name: "database.dbname", Need: true, Group: "Database", Doc: "The name of the database to capture."},
 		{Name: "database.sslmode", Default: "prefer", OneOf: []string{"disable", "allow", "prefer", "require", "verify-ca", "verify-full"}, Group: "Database", Doc: "Whether to encrypt the connection and how to verify the server's certificate."},
 		{Name: "database.sslrootcert", Group: "Database", Doc: "The CA certificate file used to verify the server."},
-		{Name: "database.sslcert", Group: "Database", Doc: "The client certificate file, in PEM or DER format."},
-		{Name: "database.sslkey", Group: "Database", Doc: "The private key file of the client certificate, in PEM or PKCS #8 format, or a PKCS #12 file with both the key and the certificate."},
+		{Name: "database.sslcert", Group: "Database", Path: true,
+			Doc: "The client certificate file, in PEM or DER format."},
+		{Name: "database.sslkey", Group: "Database", Path: true,
+			Doc: "The private key file of the client certificate, in PEM or PKCS #8 format, or a PKCS #12 file" +
+				" with both the key and the certificate."},
 		{Name: "database.sslpassword", Type: sdk.Password, Group: "Database", Doc: "The password of database.sslkey."},
 		{Name: "topic.prefix", Also: []string{"database.server.name"}, Need: true, Group: "Topics", Doc: "The prefix for topic names, which have the form prefix.schema.table."},
 		{Name: "topic.delimiter", Default: ".", Group: "Topics", Doc: "The delimiter between the parts of a topic name."},

@@ -9,13 +9,13 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/moldau/moldau/connect/internal/connectors/internal/debezium"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/security/pemfile"
 	"github.com/moldau/moldau/secure"
@@ -25,6 +25,21 @@ import (
 const connectTimeout = 30 * time.Second
 
 var errSilent = errors.New("the server does not respond")
+
+// paths returns the files that are not named by a property with Path. A host that starts with a slash is the
+// directory of a Unix socket, at which the server trusts the worker's user.
+func paths(c *sdk.Config) []sdk.Path {
+	all := debezium.SignalPaths(c)
+	if file := c.Text("database.sslrootcert"); file != "system" {
+		all = append(all, sdk.Path{Key: "database.sslrootcert", Name: file})
+	}
+	for host := range strings.SplitSeq(c.Text("database.hostname"), ",") {
+		if strings.HasPrefix(host, "/") {
+			all = append(all, sdk.Path{Key: "database.hostname", Name: host})
+		}
+	}
+	return all
+}
 
 // connect opens a connection for replication or for queries. The session's settings override those
 // of the server, the database and the role, so that values always have the same text format.
@@ -109,7 +124,7 @@ func clientCertificate(c *sdk.Config) ([]tls.Certificate, error) {
 	case c.Lower("database.sslmode") == "disable":
 		return nil, errors.New("a client certificate requires TLS, but database.sslmode is disable")
 	}
-	store, err := pemfile.Read(os.ReadFile, keyFile)
+	store, err := pemfile.Read(c.Host.Files.ReadFile, keyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +134,7 @@ func clientCertificate(c *sdk.Config) ([]tls.Certificate, error) {
 			kind = "ENCRYPTED PRIVATE KEY"
 		}
 		if store = asPEM(kind, store); certFile != "" {
-			cert, err := pemfile.Read(os.ReadFile, certFile)
+			cert, err := pemfile.Read(c.Host.Files.ReadFile, certFile)
 			if err != nil {
 				return nil, err
 			}

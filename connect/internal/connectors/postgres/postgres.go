@@ -11,6 +11,7 @@ import (
 func Source() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "postgres-source", Classes: []string{"io.debezium.connector.postgresql.PostgresConnector"}, Kind: sdk.Source,
+		Paths:  paths,
 		About:  "captures changes to PostgreSQL tables as Debezium events",
 		Config: keys(), NoEffect: noEffect(), Accepts: accepts,
 		Always: map[string]string{

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -43,10 +42,14 @@ func Sink() *sdk.Connector {
 			{Name: "redis.timeout", Type: sdk.Long, Default: "30", Min: 1, Max: 3600, Group: "Connection", Doc: "How long to wait for a connection or a batch of commands, in seconds."},
 			{Name: "redis.tls", Also: []string{"redis.ssl.enabled"}, Type: sdk.Bool, Default: "false", Group: "TLS", Doc: "Whether to use TLS."},
 			{Name: "redis.insecure", Type: sdk.Bool, Default: "false", Group: "TLS", Doc: "Whether to accept any server certificate."},
-			{Name: "redis.cacert", Also: []string{"redis.ssl.truststore.path"}, Group: "TLS", Doc: "The PEM, PKCS12 or JKS file with the CA certificates that verify the server. The default is the system's certificates."},
+			{Name: "redis.cacert", Also: []string{"redis.ssl.truststore.path"}, Group: "TLS", Path: true,
+				Doc: "The PEM, PKCS12 or JKS file with the CA certificates that verify the server. The default is " +
+					"the system's certificates."},
 			{Name: "redis.ssl.truststore.password", Type: sdk.Password, Group: "TLS", Doc: "The password of a PKCS12 or JKS file in redis.cacert."},
-			{Name: "redis.key.file", Also: []string{"redis.ssl.keystore.path"}, Group: "TLS", Doc: "The PEM, PKCS12 or JKS file with the client's private key."},
-			{Name: "redis.key.cert", Group: "TLS", Doc: "The PEM file with the client's certificate, unless redis.key.file contains the certificate."},
+			{Name: "redis.key.file", Also: []string{"redis.ssl.keystore.path"}, Group: "TLS", Path: true,
+				Doc: "The PEM, PKCS12 or JKS file with the client's private key."},
+			{Name: "redis.key.cert", Group: "TLS", Path: true,
+				Doc: "The PEM file with the client's certificate, unless redis.key.file contains the certificate."},
 			{Name: "redis.key.password", Also: []string{"redis.ssl.keystore.password"}, Type: sdk.Password, Group: "TLS", Doc: "The password of redis.key.file."},
 			{Name: "redis.type", Default: "STREAM", OneOf: []string{"STREAM", "HASH", "STRING"}, Group: "Data", Doc: "The data structure to write."},
 			{Name: "redis.command", OneOf: []string{"XADD", "HSET", "SET"}, Group: "Data", Doc: "The command to write with. It is an older alternative to redis.type, and takes precedence."},
@@ -181,11 +184,11 @@ func tlsConfig(c *sdk.Config) (*tls.Config, error) {
 		"ssl.truststore.location": "redis.cacert", "ssl.truststore.password": "redis.ssl.truststore.password",
 		"ssl.keystore.location": "redis.key.file", "ssl.keystore.password": "redis.key.password", "ssl.key.password": "redis.key.password",
 	}, func(file string) ([]byte, error) {
-		b, err := pemfile.Read(os.ReadFile, file)
+		b, err := pemfile.Read(c.Host.Files.ReadFile, file)
 		if err != nil || file != c.Text("redis.key.file") || c.Text("redis.key.cert") == "" {
 			return b, err
 		}
-		certificate, err := pemfile.Read(os.ReadFile, c.Text("redis.key.cert"))
+		certificate, err := pemfile.Read(c.Host.Files.ReadFile, c.Text("redis.key.cert"))
 		return append(b, certificate...), err
 	})
 	if err == nil {

@@ -24,7 +24,8 @@ func GCSSink() *sdk.Connector {
 		Config: []sdk.Key{
 			{Name: "gcs.bucket.name", Need: true, Group: group, Doc: "The bucket to write to. It must already exist."},
 			{Name: "gcs.credentials.json", Type: sdk.Password, Group: group, Doc: "The key of a service account, as JSON."},
-			{Name: "gcs.credentials.path", Group: group, Doc: "The file on the worker that holds the key of a service account."},
+			{Name: "gcs.credentials.path", Group: group, Path: true,
+				Doc: "The file on the worker that holds the key of a service account."},
 			{Name: "gcs.credentials.default", Type: sdk.Bool, Default: "true", Group: group, Doc: "Whether to use the worker's default credentials if no key is set. Set it to false for an emulator."},
 			{Name: "gcs.endpoint", Also: []string{"store.url"}, Group: group, Doc: "The URL of a regional endpoint, a private endpoint or an emulator."},
 		},

@@ -52,9 +52,11 @@ func zoneOf(name string) (*time.Location, error) {
 
 // open opens the configured database.
 func open(c *sdk.Config) (*sql.DB, *dialect, error) {
-	text := strings.TrimPrefix(strings.TrimSpace(c.Text("connection.url")), "jdbc:")
-	scheme, rest, _ := strings.Cut(text, ":")
+	scheme, rest := splitURL(c)
 	if scheme == "sqlite" {
+		if c.Host.Files.Limited() && opensFiles.MatchString(c.Text("query")) {
+			return nil, nil, errors.New("the worker limits files, so query must not have the words ATTACH and VACUUM")
+		}
 		db, err := openSQLite(strings.TrimPrefix(rest, "//"), writes(c))
 		return db, sqlite(), err
 	}

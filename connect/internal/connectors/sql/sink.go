@@ -26,6 +26,7 @@ const timeoutKey = "query.timeout.ms"
 func Sink() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "sql-sink", Classes: []string{"io.confluent.connect.jdbc.JdbcSinkConnector", "io.aiven.connect.jdbc.JdbcSinkConnector", "io.debezium.connector.jdbc.JdbcSinkConnector"}, Kind: sdk.Sink,
+		Paths: paths,
 		About: "writes records to PostgreSQL, MariaDB, MySQL or SQLite tables",
 		Config: append(connectionKeys(),
 			sdk.Key{Name: "insert.mode", Default: "insert", OneOf: []string{"insert", "upsert", "update"}, Group: "Writes", Doc: "How to write rows. With upsert, a row is inserted or replaces the row with the same key."},

@@ -30,6 +30,7 @@ const granularityKey = "timestamp.granularity"
 func Source() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "sql-source", Classes: []string{"io.confluent.connect.jdbc.JdbcSourceConnector", "io.aiven.connect.jdbc.JdbcSourceConnector"}, Kind: sdk.Source,
+		Paths: paths,
 		About: "polls PostgreSQL, MariaDB, MySQL or SQLite tables for rows",
 		Config: append(connectionKeys(),
 			sdk.Key{Name: "mode", Need: true, OneOf: []string{"bulk", "incrementing", "timestamp", "timestamp+incrementing"}, Group: "Mode", Doc: "How to detect new rows: by an incrementing column, a timestamp column, or both. With bulk, each poll reads the whole table."},

@@ -3,9 +3,9 @@ package debezium
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/secure/client"
+	"github.com/moldau/moldau/internal/security/jaas"
 	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/internal/security/secprops"
 	"github.com/moldau/moldau/secure"
@@ -84,7 +85,11 @@ func signalSecurity(c *sdk.Config) (client.Security, error) {
 	if err != nil {
 		return client.Security{}, err
 	}
-	return client.New(secure.Source{Read: os.ReadFile, Get: func(name string) (string, bool) {
+	if c.Host.Files.Limited() && !c.Host.Identity && usesOwnTickets(c) {
+		const text = "the worker's own Kerberos tickets require connector.host.identity.enable=true in the worker"
+		return client.Security{}, errors.New(text)
+	}
+	return client.New(secure.Source{Read: c.Host.Files.ReadFile, Get: func(name string) (string, bool) {
 		text, ok := set[name]
 		return text, ok
 	}})
@@ -199,4 +204,31 @@ func (t *SignalTopic) Close() {
 	if t != nil && t.client != nil {
 		t.client.Close()
 	}
+}
+
+// SignalPaths returns the files that the client of the signal topic reads.
+func SignalPaths(c *sdk.Config) (all []sdk.Path) {
+	for _, name := range []string{"ssl.keystore.location", "ssl.truststore.location"} {
+		key := SignalClientPrefix + name
+		all = append(all, sdk.Path{Key: key, Name: strings.TrimSpace(c.Text(key))})
+	}
+	options := loginOptions(c)
+	for _, option := range []string{"keyTab", "ticketCache"} {
+		file := strings.TrimPrefix(strings.TrimPrefix(options[option], "FILE:"), "file:")
+		all = append(all, sdk.Path{Key: signalLoginKey, Name: file})
+	}
+	return all
+}
+
+const signalLoginKey = SignalClientPrefix + "sasl.jaas.config"
+
+func loginOptions(c *sdk.Config) map[string]string {
+	login, _ := jaas.Parse(strings.TrimSpace(c.Text(signalLoginKey))) // the client reports an invalid value
+	return login.Options
+}
+
+// usesOwnTickets reports whether the client would read the default ticket cache of the worker's user.
+func usesOwnTickets(c *sdk.Config) bool {
+	options := loginOptions(c)
+	return strings.EqualFold(strings.TrimSpace(options["useTicketCache"]), "true") && options["ticketCache"] == ""
 }

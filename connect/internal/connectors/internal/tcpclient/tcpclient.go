@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -22,7 +21,7 @@ import (
 // connector. read reads a keystore or a truststore, and may be nil.
 func TLS(c *sdk.Config, names map[string]string, read func(file string) ([]byte, error)) (*tls.Config, error) {
 	if read == nil {
-		read = os.ReadFile
+		read = c.Host.Files.ReadFile
 	}
 	config, err := secure.Source{Read: read, Get: func(setting string) (string, bool) {
 		value := c.Text(names[setting])

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -189,5 +188,5 @@ func (o *Options) readFile(name string) ([]byte, error) {
 	if o.Host.ReadFile != nil && (name == o.Values.Get("tlscafile") || name == o.Values.Get("tlscertificatekeyfile")) {
 		return o.Host.ReadFile(name)
 	}
-	return os.ReadFile(name)
+	return o.Host.Files.ReadFile(name)
 }

@@ -25,12 +25,26 @@ func URIKey(name string) sdk.Key {
 func Keys(more ...sdk.Key) []sdk.Key {
 	return slices.Concat([]sdk.Key{
 		URIKey("connection.uri"),
-		{Name: "connection.ssl.truststore", Group: Group, Doc: "The file with the CA certificates used to verify the servers, in JKS, PKCS #12 or PEM format."},
+		{Name: "connection.ssl.truststore", Group: Group, Path: true,
+			Doc: "The file with the CA certificates used to verify the servers, in JKS, PKCS #12 or PEM " +
+				"format."},
 		{Name: "connection.ssl.truststorePassword", Type: sdk.Password, Group: Group, Doc: "The password of the truststore."},
-		{Name: "connection.ssl.keystore", Group: Group, Doc: "The file with the client certificate and its key, in JKS, PKCS #12 or PEM format."},
+		{Name: "connection.ssl.keystore", Group: Group, Path: true,
+			Doc: "The file with the client certificate and its key, in JKS, PKCS #12 or PEM format."},
 		{Name: "connection.ssl.keystorePassword", Type: sdk.Password, Group: Group, Doc: "The password of the keystore."},
 		{Name: "server.api.version", OneOf: []string{"1"}, Group: Group, Doc: "The version of the Stable API to request."},
 	}, more)
+}
+
+// Paths returns the files that the connection string in a property names.
+func Paths(c *sdk.Config, key string) []sdk.Path {
+	o, err := ParseURI(c.Text(key))
+	if err != nil { // the property's check reports it
+		return nil
+	}
+	return []sdk.Path{
+		{Key: key, Name: o.Values.Get("tlscafile")}, {Key: key, Name: o.Values.Get("tlscertificatekeyfile")},
+	}
 }
 
 // ReadOptions reads the properties of Keys.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/internal/bson"
+	"github.com/moldau/moldau/connect/internal/connectors/internal/debezium"
 	"github.com/moldau/moldau/connect/internal/connectors/mongodb/client"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -116,6 +117,9 @@ func define(c *sdk.Connector, uriKey string, compile func(*sdk.Task) (*plan, err
 		return client.Problems(uriKey, p.explain(err))
 	}
 	c.Kind = sdk.Source
+	c.Paths = func(config *sdk.Config) []sdk.Path {
+		return append(client.Paths(config, uriKey), debezium.SignalPaths(config)...)
+	}
 	c.OpenSource = func(ctx context.Context, t *sdk.Task) (sdk.SourceTask, error) { return open(ctx, t, compile) }
 	c.Check = func(ctx context.Context, config *sdk.Config) []sdk.Problem {
 		return connected(ctx, config, func(p *plan, conn *client.Conn) error {

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"path"
 	"strings"
 	"time"
@@ -126,7 +125,7 @@ func readKey(c *sdk.Config) (*rsa.PrivateKey, error) {
 	if keyProperty(c) == privateKeyKey {
 		return hosted.ParseRSAKey(c.Text(privateKeyKey), password)
 	}
-	b, err := pemfile.Read(os.ReadFile, file)
+	b, err := pemfile.Read(c.Host.Files.ReadFile, file)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +133,10 @@ func readKey(c *sdk.Config) (*rsa.PrivateKey, error) {
 		return hosted.ParseRSAKey(string(b), password)
 	}
 	settings := map[string]string{"ssl.keystore.location": file, "ssl.keystore.password": password, "ssl.key.password": password}
-	store, err := secure.Source{Read: os.ReadFile, Get: func(name string) (string, bool) { text, ok := settings[name]; return text, ok }}.Client()
+	store, err := secure.Source{Read: c.Host.Files.ReadFile, Get: func(name string) (string, bool) {
+		text, ok := settings[name]
+		return text, ok
+	}}.Client()
 	if err != nil {
 		return nil, err
 	}

@@ -47,3 +47,12 @@ func credentials(ctx context.Context, c *sdk.Config) (*identity.Tokens, error) {
 	}
 	return googleid.KeyFile(ctx, googleid.ScopeBigQuery, key)
 }
+
+// paths returns the key file, if credentials reads one.
+func paths(c *sdk.Config) []sdk.Path {
+	key, source := strings.TrimSpace(c.Text("keyfile")), c.Lower("keySource")
+	if source == "application_default" || source == "json" || strings.HasPrefix(key, "{") {
+		return nil
+	}
+	return []sdk.Path{{Key: "keyfile", Name: key}}
+}

@@ -16,6 +16,7 @@ import (
 func Sink() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "bigquery-sink", Classes: []string{"com.wepay.kafka.connect.bigquery.BigQuerySinkConnector"}, Kind: sdk.Sink,
+		Paths:  paths,
 		About:  "writes records to Google BigQuery tables",
 		Config: append(connectionKeys(), tableKeys()...),
 		NoEffect: []string{

@@ -33,6 +33,7 @@ const (
 func Sink() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "redshift-sink", Classes: []string{"io.confluent.connect.aws.redshift.RedshiftSinkConnector"}, Kind: sdk.Sink,
+		Paths: paths,
 		About: "writes records to Amazon Redshift tables", Config: keys(),
 		NoEffect: []string{"confluent.", "dialect.name", "quote.sql.identifiers"},
 		Always:   map[string]string{"db.timezone": "UTC", "table.types": "TABLE"},

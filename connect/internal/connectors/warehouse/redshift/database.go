@@ -152,3 +152,12 @@ func (db *database) qualified(table string) string {
 	schema, name := db.split(table)
 	return quote(schema) + "." + quote(name)
 }
+
+// paths returns the file with the CA certificates.
+func paths(c *sdk.Config) []sdk.Path {
+	const key = "aws.redshift.ssl.root.cert"
+	if c.Text(key) == "system" {
+		return nil
+	}
+	return []sdk.Path{{Key: key, Name: c.Text(key)}}
+}
