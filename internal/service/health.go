@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/client/health/sampler"
 	"github.com/moldau/moldau/internal/client/health/usage"
 	"github.com/moldau/moldau/internal/client/kafkaclient/healthclient"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
@@ -62,7 +63,7 @@ func (h *Host) reportHealth(metrics prometheus.Gatherer) (stop func(deliberate b
 			send(healthapi.Service{
 				Kind: h.def.Name, URL: h.URL, Group: group, UptimeMs: now.Sub(started).Milliseconds(), Unready: h.httpServer.state(), ScrapeAuth: h.httpServer.metrics.auth(),
 				Metrics: series.Sample(gathered, now, healthapi.RequestBytesMax/2), Usage: used,
-				Masks: h.reportedMasks(),
+				Masks: h.reportedMasks(), Level: clusterlevel.Newest,
 			})
 			h.Clock.Sleep(healthapi.Interval, ctx.Done())
 		}

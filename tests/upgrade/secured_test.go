@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"flag"
@@ -81,14 +80,8 @@ type secured struct {
 }
 
 func initSecured(t *testing.T, network *hosts.Network, released string) *secured {
-	ctx, cancel := context.WithTimeout(t.Context(), rollingTimeout)
-	t.Cleanup(cancel)
-	dir := t.TempDir()
-	t.Chdir(dir)
-	t.Setenv("HOME", dir)
-	t.Setenv("XDG_CONFIG_HOME", filepath.Join(dir, "config"))
 	c := &secured{
-		system: &system{t: t, ctx: ctx, dir: dir, binary: released},
+		system: newTrial(t, released),
 		hosts:  map[int]*hosts.Host{}, processes: map[int]*shell.Process{},
 	}
 	var addresses, brokers []string
@@ -98,7 +91,7 @@ func initSecured(t *testing.T, network *hosts.Network, released string) *secured
 		brokers = append(brokers, fmt.Sprint(c.hosts[id].Address(), ":", node.KafkaPort))
 	}
 	const initialize = "cluster init --hosts %s --with all,rest,balancer --store file://%s/store"
-	c.run("", fmt.Sprintf(initialize, strings.Join(addresses, ","), dir))
+	c.run("", fmt.Sprintf(initialize, strings.Join(addresses, ","), c.dir))
 	c.trust()
 	for id := range c.hosts {
 		c.install(id)
@@ -149,6 +142,9 @@ func (c *secured) install(id int) {
 	for name, properties := range sharedMachine {
 		text, err := os.ReadFile(filepath.Join(files, name))
 		must(c.t, err)
+		if name == "connect.properties" { // the step of the upgrade, which the release must tolerate
+			text = fmt.Appendln(text, "moldau.connector.paths="+c.dir)
+		}
 		must(c.t, os.WriteFile(filepath.Join(files, name), fmt.Appendln(text, strings.Join(properties, "\n")), 0o600))
 	}
 	host.Isolate("/etc", "/var/lib", "/var/log")

@@ -33,7 +33,9 @@ type Facts struct {
 	Connectors map[string]connectclient.Entry
 	// UnmatchedMasks lists the console's masks that match nothing in a sample of records.
 	UnmatchedMasks []string
-	Gaps           []Gap
+	// Upgrade is gathered only by moldau doctor.
+	Upgrade Upgrade
+	Gaps    []Gap
 	// History is set by a caller that watches the cluster continuously.
 	History *History
 }

@@ -77,7 +77,7 @@ func checks() []check {
 	return slices.Concat(
 		clusterChecks(), hostChecks(), storageChecks(), waitChecks(), credentialChecks(), clientChecks(),
 		schemaChecks(), serviceChecks(), maskChecks(), connectChecks(), sqlChecks(), mirrorChecks(), balancerChecks(),
-		riskChecks(),
+		upgradeChecks(), riskChecks(),
 	)
 }
 

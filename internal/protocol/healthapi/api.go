@@ -86,6 +86,8 @@ type Service struct {
 	Unready    string     `json:"unready,omitempty"` // why the instance is not ready
 	Stopped    bool       `json:"stopped,omitempty"` // the instance was shut down on purpose
 	ScrapeAuth ScrapeAuth `json:"scrapeAuth,omitempty"`
+	// Level is the highest cluster level that the instance supports. Version 0.5.0 reports none.
+	Level int `json:"level,omitempty"`
 	// Group is equal among the instances that call each other.
 	Group string `json:"group,omitempty"`
 	Usage *Usage `json:"usage,omitempty"`

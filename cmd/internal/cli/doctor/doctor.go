@@ -58,6 +58,7 @@ func (o *options) run(a *clikit.App, c *cobra.Command) error {
 	case err == nil:
 		defer client.Close()
 		facts = Gather(ctx, a, c, client, true)
+		addUpgradeFacts(ctx, a, client, facts)
 	case a.Connector() == nil: // the options are invalid
 		return err
 	default:
@@ -90,8 +91,17 @@ func Gather(ctx context.Context, a *clikit.App, c *cobra.Command, client *kgo.Cl
 	return facts
 }
 
-// connectors lists the connectors of the cluster's worker on this host, or else of the configured worker.
+// connectors lists the connectors of the worker that findWorker returns.
 func connectors(ctx context.Context, a *clikit.App, client *kgo.Client) (map[string]connectclient.Entry, error) {
+	worker, err := findWorker(ctx, a, client)
+	if worker == nil {
+		return nil, err
+	}
+	return worker.List(ctx, false)
+}
+
+// findWorker returns the cluster's worker on this host, or else the configured worker, or else nil.
+func findWorker(ctx context.Context, a *clikit.App, client *kgo.Client) (*connectclient.Client, error) {
 	var err error
 	flag := clikit.ConnectFlag()
 	address := admin.LocalService(ctx, client, strings.Split(a.Brokers, ","), flag.Name)
@@ -101,11 +111,7 @@ func connectors(ctx context.Context, a *clikit.App, client *kgo.Client) (map[str
 	if address == "" {
 		return nil, err
 	}
-	worker, err := a.ConnectClient(address)
-	if err != nil {
-		return nil, err
-	}
-	return worker.List(ctx, false)
+	return a.ConnectClient(address)
 }
 
 // connectionFlags returns the global flags of a command line that select the cluster and the user. None
