@@ -99,7 +99,7 @@ func TestQueryPausesWhileItsOwnerHasNoAccess(t *testing.T) {
 	denial := []string{"--deny", "bob", "--operation", "read", "--topic", "salaries"}
 	o.moldau(append([]string{"acl", "add"}, denial...)...)
 	o.await("EXPLAIN CSAS_COPIED_1;", `"state":"PAUSED"`, `"owner":"bob"`, "may not read the topic salaries")
-	o.mustSQL("bob", "PAUSE CTAS_TOTAL_2; RESUME CTAS_TOTAL_2;")
+	o.mustSQL("root", "PAUSE CTAS_TOTAL_2; RESUME CTAS_TOTAL_2;")
 	o.rejects("root", "SELECT * FROM total WHERE n = 111;", "paused until its owner has access")
 	o.checkNotCopied("222")
 	o.awaitFinding("Query CSAS_COPIED_1 is paused, because its owner has no access")
