@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
 	"github.com/moldau/moldau/internal/java/regex"
 )
 
@@ -23,12 +24,21 @@ type Group struct {
 	Offsets kadm.Offsets
 }
 
-// groupsMax is the maximum number of groups in one OffsetFetch request.
-const groupsMax = 500
+// pieceOffsets is the number of offsets after which GroupPieces completes a piece.
+const pieceOffsets = 50_000
 
 // Groups returns the consumer, streams and share groups that match, sorted by name. With an error, it
 // returns the groups that it could read.
 func (c *Cluster) Groups(ctx context.Context, match regex.Matcher) (groups []Group, err error) {
+	err = c.GroupPieces(ctx, match, func(piece []Group) { groups = append(groups, piece...) })
+	slices.SortFunc(groups, compareGroups)
+	return groups, err
+}
+
+func compareGroups(a, b Group) int { return cmp.Compare(a.Name, b.Name) }
+
+// GroupPieces is like Groups, but holds few offsets at a time. Each piece is sorted by name, and is not empty.
+func (c *Cluster) GroupPieces(ctx context.Context, match regex.Matcher, visit func([]Group)) error {
 	listed, err := c.Admin().ListGroups(ctx)
 	var names, shares []string
 	for _, g := range listed.Sorted() {
@@ -43,41 +53,58 @@ func (c *Cluster) Groups(ctx context.Context, match regex.Matcher) (groups []Gro
 			names = append(names, g.Group)
 		}
 	}
-	for chunk := range slices.Chunk(names, groupsMax) {
-		fetched := c.Admin().FetchManyOffsets(ctx, chunk...)
-		for _, name := range chunk {
-			r := fetched[name]
-			if failed := cmp.Or(r.Err, r.Fetched.Error()); failed != nil && !errors.Is(failed, kerr.GroupIDNotFound) {
-				err = cmp.Or(err, fmt.Errorf("group %s: %w", name, failed))
-				continue
-			}
-			offsets := r.Fetched.Offsets()
-			offsets.KeepFunc(func(o kadm.Offset) bool { return o.At >= 0 })
-			groups = append(groups, Group{Name: name, Active: isActive(listed[name]), Offsets: offsets})
+	var piece []Group
+	offsets := 0
+	flush := func() {
+		slices.SortFunc(piece, compareGroups)
+		visit(piece)
+		piece = nil
+		offsets = 0
+	}
+	add := func(g Group, failed error) {
+		if failed != nil && !errors.Is(failed, kerr.GroupIDNotFound) {
+			err = cmp.Or(err, fmt.Errorf("group %s: %w", g.Name, failed))
+			return
+		}
+		g.Active = isActive(listed[g.Name])
+		piece = append(piece, g)
+		g.Offsets.Each(func(kadm.Offset) { offsets++ })
+		if offsets >= pieceOffsets {
+			flush()
 		}
 	}
-	for chunk := range slices.Chunk(shares, groupsMax) {
-		described, failed := c.Admin().DescribeShareGroupOffsets(ctx, chunk...)
-		for _, name := range chunk {
+	for name, r := range groupinfo.Committed(ctx, c.Admin(), names) {
+		g := Group{Name: name, Offsets: r.Fetched.Offsets()}
+		g.Offsets.KeepFunc(func(o kadm.Offset) bool { return o.At >= 0 })
+		add(g, cmp.Or(r.Err, r.Fetched.Error()))
+	}
+	c.eachShareGroup(ctx, shares, add)
+	if len(piece) > 0 {
+		flush()
+	}
+	return err
+}
+
+// eachShareGroup calls visit with the start offsets of each named group, or with its error.
+func (c *Cluster) eachShareGroup(ctx context.Context, names []string, visit func(Group, error)) {
+	var pieces groupinfo.Pieces
+	for piece := range pieces.Of(names) {
+		described, failed := c.Admin().DescribeShareGroupOffsets(ctx, piece...)
+		for _, name := range piece {
 			d, ok := described[name]
 			if !ok {
 				d.Err = cmp.Or(failed, errNoResponse)
 			}
-			if failed := cmp.Or(d.Err, d.Offsets.Error()); failed != nil && !errors.Is(failed, kerr.GroupIDNotFound) {
-				err = cmp.Or(err, fmt.Errorf("group %s: %w", name, failed))
-				continue
-			}
-			g := Group{Name: name, Active: isActive(listed[name]), Share: true}
+			groupinfo.Observe(&pieces, d.Offsets)
+			g := Group{Name: name, Share: true}
 			d.Offsets.Each(func(o kadm.ShareOffset) {
 				if o.StartOffset >= 0 {
 					g.Offsets.AddOffset(o.Topic, o.Partition, o.StartOffset, -1)
 				}
 			})
-			groups = append(groups, g)
+			visit(g, cmp.Or(d.Err, d.Offsets.Error()))
 		}
 	}
-	slices.SortFunc(groups, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
-	return groups, err
 }
 
 func isActive(g kadm.ListedGroup) bool {
@@ -148,12 +175,22 @@ func (c *Cluster) Commit(ctx context.Context, g Group, offsets []kadm.Offset) (e
 
 // OffsetCopier copies the offsets of groups. It remembers what it has committed.
 type OffsetCopier struct {
-	copied map[offsetKey]int64
+	copied map[string]Offsets // by group
 }
 
-type offsetKey struct {
-	group, topic string
-	partition    int32
+// set stores the offset of a partition. It sets the partitions before it to -1 if they have no offset.
+func (o Offsets) set(topic string, partition int32, at int64) {
+	list := o[topic]
+	for len(list) <= int(partition) {
+		list = append(list, -1)
+	}
+	list[partition] = at
+	o[topic] = list
+}
+
+// Retain forgets all groups except the given ones.
+func (o *OffsetCopier) Retain(groups map[string]bool) {
+	maps.DeleteFunc(o.copied, func(name string, _ Offsets) bool { return !groups[name] })
 }
 
 // Copy commits the offsets of the source's groups in the target, and returns the errors. It covers the
@@ -163,40 +200,43 @@ func (o *OffsetCopier) Copy(ctx context.Context, target *Cluster, source []Group
 	if err != nil {
 		return []error{fmt.Errorf("cannot read the target's group offsets: %w", err)}
 	}
-	copied := map[offsetKey]int64{}
+	if o.copied == nil {
+		o.copied = map[string]Offsets{}
+	}
 	for _, from := range source {
 		to := FindGroup(existing, from.Name)
 		if to.Active {
+			delete(o.copied, from.Name)
 			continue
 		}
+		copied := Offsets{}
 		changes := o.changes(from, to, ends, copied)
+		o.copied[from.Name] = copied
 		if err := target.Commit(ctx, from, changes); err != nil {
 			errs = append(errs, err)
 			continue
 		}
 		for _, c := range changes {
-			copied[offsetKey{from.Name, c.Topic, c.Partition}] = c.At
+			copied.set(c.Topic, c.Partition, c.At)
 		}
 	}
-	o.copied = copied
 	return errs
 }
 
 // changes returns the offsets to commit for a group. An offset moves back only if the group runs in the
 // source, or if this copier has committed it. Otherwise the group may have moved to the target.
-func (o *OffsetCopier) changes(from, to Group, ends Offsets, copied map[offsetKey]int64) (changes []kadm.Offset) {
+func (o *OffsetCopier) changes(from, to Group, ends, copied Offsets) (changes []kadm.Offset) {
 	for _, want := range from.Offsets.Sorted() {
 		end, ok := ends.At(want.Topic, want.Partition)
 		if !ok {
 			continue
 		}
 		want.At = min(want.At, end)
-		key := offsetKey{from.Name, want.Topic, want.Partition}
 		have, exists := to.Offsets.Lookup(want.Topic, want.Partition)
-		last, known := o.copied[key]
+		last, known := o.copied[from.Name].At(want.Topic, want.Partition)
 		own := exists && (known && last == have.At || have.At == want.At)
 		if own {
-			copied[key] = have.At
+			copied.set(want.Topic, want.Partition, have.At)
 		}
 		switch {
 		case exists && have.At == want.At && have.Metadata == want.Metadata:

@@ -26,9 +26,10 @@ func TestOffsetChanges(t *testing.T) {
 		"a group that moved over":     {5, 8, 5, false, "[]"},
 		"a group that has moved back": {9, 8, 5, false, "[9]"},
 	} {
-		o := OffsetCopier{copied: map[offsetKey]int64{{"g", "t", 0}: c.copied}}
+		o := OffsetCopier{copied: map[string]Offsets{"g": {"t": {c.copied}}}}
 		got := []int64{}
-		for _, change := range o.changes(group(c.source, c.active), group(c.target, false), Offsets{"t": {10}}, map[offsetKey]int64{}) {
+		from, to := group(c.source, c.active), group(c.target, false)
+		for _, change := range o.changes(from, to, Offsets{"t": {10}}, Offsets{}) {
 			got = append(got, change.At)
 		}
 		if fmt.Sprint(got) != c.want {

@@ -204,16 +204,39 @@ func (f *Follower) start(ctx context.Context, source *mirroring.Catalog, topics 
 	return nil
 }
 
-// copyOffsets copies the group offsets. The leaders return their ends only while the topics follow, so
-// an offset never points into records that were written after a promotion.
+// copyOffsets copies the group offsets, a few groups at a time.
 func (f *Follower) copyOffsets(ctx context.Context, topics []*mirroring.Topic) (problems []error) {
 	if len(topics) == 0 {
 		return nil
 	}
-	groups, err := f.Source.Groups(ctx, f.Settings.Groups)
+	names := map[string]bool{}
+	following := false
+	err := f.Source.GroupPieces(ctx, f.Settings.Groups, func(groups []mirroring.Group) {
+		for _, g := range groups {
+			names[g.Name] = true
+		}
+		ends := f.targetEnds(ctx, groups, topics)
+		if len(ends) > 0 {
+			following = true
+			problems = append(problems, f.copyGroups(ctx, groups, topics, ends)...)
+		}
+	})
 	if err != nil {
 		problems = append(problems, fmt.Errorf("cannot read the source's group offsets: %w", err))
 	}
+	if !following {
+		return problems
+	}
+	f.offsets.Retain(names)
+	expired, err := f.expiredGroups(ctx, names)
+	return append(problems, err, f.Target.RememberGroups(ctx, f.seen, nil, expired))
+}
+
+// targetEnds returns the ends of the topics that the groups consume. The leaders return their ends only while the
+// topics follow, so an offset never points into records that were written after a promotion.
+func (f *Follower) targetEnds(
+	ctx context.Context, groups []mirroring.Group, topics []*mirroring.Topic,
+) mirroring.Offsets {
 	var calls []*mirroring.Call
 	for _, t := range topics {
 		if t.State() == mirrorapi.Following && slices.ContainsFunc(groups, func(g mirroring.Group) bool { return len(g.Offsets[t.Name]) > 0 }) {
@@ -221,7 +244,7 @@ func (f *Follower) copyOffsets(ctx context.Context, topics []*mirroring.Topic) (
 		}
 	}
 	if len(calls) == 0 {
-		return problems
+		return nil
 	}
 	f.Target.Apply(ctx, calls)
 	ends := mirroring.Offsets{}
@@ -231,18 +254,23 @@ func (f *Follower) copyOffsets(ctx context.Context, topics []*mirroring.Topic) (
 		}
 		ends[call.Topic] = append(ends[call.Topic], call.End)
 	}
+	return ends
+}
+
+func (f *Follower) copyGroups(
+	ctx context.Context, groups []mirroring.Group, topics []*mirroring.Topic, ends mirroring.Offsets,
+) (problems []error) {
 	copied := mirroring.GroupNames(groups, func(g mirroring.Group) bool {
 		return slices.ContainsFunc(g.Offsets.Sorted(), func(o kadm.Offset) bool { return ends[o.Topic] != nil })
 	})
-	expired, err := f.expiredGroups(ctx, groups)
-	problems = append(problems, err, f.Target.RememberGroups(ctx, f.seen, copied, expired))
+	problems = append(problems, f.Target.RememberGroups(ctx, f.seen, copied, nil))
 	problems = append(problems, f.copyGroupConfigs(ctx, groups, topics)...)
 	return append(problems, f.offsets.Copy(ctx, f.Target, groups, ends)...)
 }
 
 // expiredGroups returns the remembered groups that neither cluster has any more.
-func (f *Follower) expiredGroups(ctx context.Context, source []mirroring.Group) ([]string, error) {
-	gone := slices.DeleteFunc(slices.Sorted(maps.Keys(f.seen.Groups)), func(name string) bool { return mirroring.FindGroup(source, name).Name != "" })
+func (f *Follower) expiredGroups(ctx context.Context, source map[string]bool) ([]string, error) {
+	gone := slices.DeleteFunc(slices.Sorted(maps.Keys(f.seen.Groups)), func(name string) bool { return source[name] })
 	if len(gone) == 0 {
 		return nil, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"maps"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/admin/groupinfo"
 	"github.com/moldau/moldau/mirror/internal/mm2/batches"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
@@ -28,55 +30,88 @@ type checkpoint struct {
 // pageLookup is a translation that needs a page of the runs topic.
 type pageLookup struct{ page, offset int64 }
 
+// pieceCheckpoints is the number of checkpoints after which a piece is complete. A piece has only whole groups.
+const pieceCheckpoints = 50_000
+
 // checkpointer translates the offsets of the source's groups. One goroutine owns it.
 type checkpointer struct {
 	*flow
-	emitted map[checkpoint]bool  // the result of the previous round
+	// emitted holds the sorted hashes of the previous round's checkpoints, which can be millions.
+	emitted []uint64
+	seed    maphash.Seed
 	paged   map[pageLookup]int64 // the lookups of the previous round, so that idle groups cost no fetch
 }
 
-func newCheckpointer(f *flow) *checkpointer { return &checkpointer{flow: f} }
+func newCheckpointer(f *flow) *checkpointer { return &checkpointer{flow: f, seed: maphash.MakeSeed()} }
 
 // emit writes the checkpoints that have changed.
 func (c *checkpointer) emit(ctx context.Context) error {
-	all, partial := c.translate(ctx)
-	if len(all) == 0 && partial != nil {
-		return partial
-	}
-	emitted := map[checkpoint]bool{}
-	var records []*kgo.Record
-	for _, one := range all {
-		if emitted[one] = true; !c.emitted[one] {
-			records = append(records, state.Checkpoint(one.group, c.remote(one.Topic), one.Index, one.upstream, one.downstream, one.metadata))
+	previous := c.emitted
+	var emitted []uint64
+	err := c.translate(ctx, func(piece []checkpoint) error {
+		var hashes []uint64
+		var records []*kgo.Record
+		for _, one := range piece {
+			hash := maphash.Comparable(c.seed, one)
+			hashes = append(hashes, hash)
+			_, unchanged := slices.BinarySearch(previous, hash)
+			if !unchanged {
+				remote := c.remote(one.Topic)
+				r := state.Checkpoint(one.group, remote, one.Index, one.upstream, one.downstream, one.metadata)
+				records = append(records, r)
+			}
 		}
+		topic := link.Compacted(c.Policy.Checkpoints(c.Source), 1, c.CheckpointReplicas)
+		_, err := c.target.control.Ensure(ctx, topic) // clients find a source by this topic, even if it is empty
+		if err != nil {
+			return err
+		}
+		err = c.target.control.Append(ctx, topic, records)
+		if err == nil {
+			emitted = append(emitted, hashes...)
+		}
+		c.emitted = emitted
+		return err
+	})
+	slices.Sort(c.emitted)
+	return err
+}
+
+// translate calls visit with the checkpoints of the selected groups in pieces, sorted by group. If some groups
+// cannot be read, it passes the others, and then returns the error. Otherwise it calls visit at least once.
+func (c *checkpointer) translate(ctx context.Context, visit func([]checkpoint) error) error {
+	partitions := c.board.partitions()
+	if partitions == nil {
+		return errNotReady
 	}
-	topic := link.Compacted(c.Policy.Checkpoints(c.Source), 1, c.CheckpointReplicas)
-	if _, err := c.target.control.Ensure(ctx, topic); err != nil { // clients find a source by this topic, even if it is empty
+	paged, untranslated := map[pageLookup]int64{}, 0
+	partial, err := c.sourceOffsets(ctx, partitions, func(piece []checkpoint) error {
+		translated, err := c.translatePiece(ctx, partitions, piece, paged)
+		if err != nil {
+			return err
+		}
+		untranslated += len(piece) - len(translated)
+		return visit(translated)
+	})
+	if err != nil {
 		return err
 	}
-	if err := c.target.control.Append(ctx, topic, records); err != nil {
-		c.emitted = nil
-		return err
-	}
-	c.emitted = emitted
+	c.paged = paged
+	c.untranslated.Store(int64(untranslated))
 	return partial
 }
 
-// translate returns the checkpoints of all selected groups, sorted by group. If some groups cannot be
-// read, it returns the others together with the error.
-func (c *checkpointer) translate(ctx context.Context) (all []checkpoint, partial error) {
-	partitions := c.board.partitions()
-	if partitions == nil {
-		return nil, errNotReady
-	}
-	all, partial = c.sourceOffsets(ctx, partitions)
+// translatePiece returns the checkpoints that can be translated, with their downstream offsets.
+func (c *checkpointer) translatePiece(
+	ctx context.Context, partitions []state.Partition, piece []checkpoint, paged map[pageLookup]int64,
+) ([]checkpoint, error) {
 	// The offsets belong to the copied topics only if those topics still exist after the request.
 	source, err := c.source.control.Describe(ctx, topicsOf(partitions))
 	if err != nil {
 		return nil, err
 	}
-	paged, translated := map[pageLookup]int64{}, all[:0]
-	for _, one := range all {
+	translated := piece[:0]
+	for _, one := range piece {
 		found, err := c.journal.lookup(one.Partition, source.Topic(one.Topic).IDText(), one.upstream)
 		if errors.Is(err, errUntranslatable) {
 			continue
@@ -89,13 +124,14 @@ func (c *checkpointer) translate(ctx context.Context) (all []checkpoint, partial
 		}
 		translated = append(translated, one)
 	}
-	c.paged = paged
-	c.untranslated.Store(int64(len(all) - len(translated)))
-	return translated, partial
+	return translated, nil
 }
 
-// sourceOffsets returns the offsets that the selected groups have committed for the partitions.
-func (c *checkpointer) sourceOffsets(ctx context.Context, partitions []state.Partition) (all []checkpoint, partial error) {
+// sourceOffsets calls visit with pieces of the offsets that the selected groups have committed for the partitions.
+// It returns the error of a group that it could not read, and that of visit.
+func (c *checkpointer) sourceOffsets(
+	ctx context.Context, partitions []state.Partition, visit func([]checkpoint) error,
+) (partial, err error) {
 	admin := c.source.control.Admin
 	listed, partial := admin.ListGroups(ctx)
 	var groups []string
@@ -108,22 +144,33 @@ func (c *checkpointer) sourceOffsets(ctx context.Context, partitions []state.Par
 			groups = append(groups, g.Group)
 		}
 	}
-	fetched := admin.FetchManyOffsets(ctx, groups...)
-	for _, group := range groups {
-		if err := fetched[group].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-			partial = fmt.Errorf("group %s: %w", group, err)
+	var piece []checkpoint
+	for group, fetched := range groupinfo.Committed(ctx, admin, groups) {
+		if fetched.Err != nil && !errors.Is(fetched.Err, kerr.GroupIDNotFound) {
+			partial = fmt.Errorf("group %s: %w", group, fetched.Err)
 		}
-		for _, o := range fetched[group].Fetched.Sorted() {
+		for _, o := range fetched.Fetched.Sorted() {
 			p := state.Partition{Topic: o.Topic, Index: o.Partition}
-			if _, copied := slices.BinarySearchFunc(partitions, p, state.Partition.Compare); copied && o.Err == nil && o.At >= 0 {
-				all = append(all, checkpoint{group: group, Partition: p, upstream: o.At, metadata: o.Metadata})
+			_, copied := slices.BinarySearchFunc(partitions, p, state.Partition.Compare)
+			if copied && o.Err == nil && o.At >= 0 {
+				piece = append(piece, checkpoint{group: group, Partition: p, upstream: o.At, metadata: o.Metadata})
 			}
 		}
+		if len(piece) >= pieceCheckpoints {
+			err = visit(piece)
+			if err != nil {
+				return nil, err
+			}
+			piece = nil
+		}
+	}
+	if len(piece) > 0 || partial == nil {
+		err = visit(piece)
 	}
 	if partial != nil {
 		partial = fmt.Errorf("cannot read the group offsets of cluster %s: %w", c.Source, partial)
 	}
-	return all, partial
+	return partial, err
 }
 
 // fromPage translates an offset with a page of the runs topic, and adds the result to paged.
@@ -153,21 +200,30 @@ func (c *checkpointer) fromPage(ctx context.Context, p state.Partition, lookup p
 // syncGroups commits the translated offsets in the target. It never moves a group backward, and the
 // coordinator rejects the commit if the group has members.
 func (c *checkpointer) syncGroups(ctx context.Context) error {
-	all, partial := c.translate(ctx)
+	var failed error
+	err := c.translate(ctx, func(piece []checkpoint) error {
+		failed = cmp.Or(c.commit(ctx, piece), failed)
+		return nil
+	})
+	return cmp.Or(failed, err)
+}
+
+// commit continues after an error, and returns the last one.
+func (c *checkpointer) commit(ctx context.Context, piece []checkpoint) (partial error) {
 	byGroup := map[string][]checkpoint{}
-	for _, one := range all {
+	for _, one := range piece {
 		byGroup[one.group] = append(byGroup[one.group], one)
 	}
 	admin, groups := c.target.control.Admin, slices.Sorted(maps.Keys(byGroup))
-	current := admin.FetchManyOffsets(ctx, groups...)
-	for _, group := range groups {
+	for group, current := range groupinfo.Committed(ctx, admin, groups) {
 		var ahead kadm.Offsets
 		for _, one := range byGroup[group] {
-			if have, ok := current[group].Fetched.Lookup(c.remote(one.Topic), one.Index); !ok || have.Err == nil && have.At < one.downstream {
+			have, ok := current.Fetched.Lookup(c.remote(one.Topic), one.Index)
+			if !ok || (have.Err == nil && have.At < one.downstream) {
 				ahead.Add(kadm.Offset{Topic: c.remote(one.Topic), Partition: one.Index, At: one.downstream, LeaderEpoch: -1, Metadata: one.metadata})
 			}
 		}
-		err := current[group].Err
+		err := current.Err
 		if (err == nil || errors.Is(err, kerr.GroupIDNotFound)) && len(ahead) > 0 {
 			results, sendErr := admin.CommitOffsets(ctx, group, ahead)
 			err = cmp.Or(sendErr, results.Error())
