@@ -34,7 +34,7 @@ type dimension struct {
 }
 
 func dimensions() []dimension {
-	return slices.Concat(consoleDimensions(), registryDimensions(), requestDimensions())
+	return slices.Concat(consoleDimensions(), registryDimensions(), requestDimensions(), mirrorDimensions())
 }
 
 // TestDimensions checks that no service restarts or exceeds its memory limit, and that its CPU time grows in

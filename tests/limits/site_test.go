@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,12 +35,13 @@ type site struct {
 	options   node.Options
 	services  []string
 	url       map[string]string // by service; nothing listens at the URL of a service that does not run
+	source    *site             // the source of the mirror, if the node runs one
 	cpuBefore time.Duration     // the CPU time of the measured service that does not count
 }
 
 func startSite(t *testing.T, services []string) *site {
 	s := &site{t: t, services: services, url: map[string]string{}}
-	for _, name := range []string{"registry", "connect", "console", "sql", "rest", "balancer"} {
+	for _, name := range []string{"registry", "connect", "console", "sql", "rest", "balancer", "mirror"} {
 		s.url[name] = "http://" + ports.Address(t)
 	}
 	dir := t.TempDir()
@@ -48,6 +50,10 @@ func startSite(t *testing.T, services []string) *site {
 		"console": {registry, "connect.url=" + s.url["connect"], "moldau.console.sql.url=" + s.url["sql"]},
 		"rest":    {registry},
 		"sql":     {"ksql." + registry, "moldau.sql.postgres.listener=none", "ksql.streams.state.dir=" + t.TempDir()},
+	}
+	if slices.Contains(services, "mirror") {
+		s.source = startSite(t, nil)
+		properties["mirror"] = []string{"source.bootstrap.servers=" + s.source.node.Kafka, "topics=.*"}
 	}
 	s.options = node.Options{Data: filepath.Join(dir, "data"), Env: []string{"GOGC=", "GOMEMLIMIT="}}
 	for _, name := range services {
