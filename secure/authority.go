@@ -27,8 +27,13 @@ type Authority struct {
 // before their creation.
 const clockSlack = time.Hour
 
-// NewAuthority creates a CA that is valid for life.
+// NewAuthority creates a CA that is valid for life. It can certify any host.
 func NewAuthority(random io.Reader, name string, now time.Time, life time.Duration) (*Authority, error) {
+	return Scope{}.NewAuthority(random, name, now, life)
+}
+
+// NewAuthority creates a CA that is valid for life, and whose certificate restricts it to the scope.
+func (s Scope) NewAuthority(random io.Reader, name string, now time.Time, life time.Duration) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
 		return nil, err
@@ -38,6 +43,7 @@ func NewAuthority(random io.Reader, name string, now time.Time, life time.Durati
 		return nil, err
 	}
 	t.IsCA, t.BasicConstraintsValid, t.KeyUsage = true, true, x509.KeyUsageCertSign|x509.KeyUsageCRLSign
+	s.constrain(t)
 	der, err := x509.CreateCertificate(random, t, t, key.Public(), key)
 	if err != nil {
 		return nil, err
@@ -84,6 +90,19 @@ func (a *Authority) Issue(random io.Reader, user string, names []string, now tim
 		return nil, err
 	}
 	return encode(key, append([][]byte{der}, a.intermediates...)...)
+}
+
+// CrossSign returns a second certificate for another CA, as PEM. A client that trusts only this CA accepts the
+// other CA's certificates if the result follows them in their chain.
+func (a *Authority) CrossSign(random io.Reader, other *Authority) ([]byte, error) {
+	t := *other.certificate
+	t.SerialNumber = nil                                  // a random one
+	t.SignatureAlgorithm = x509.UnknownSignatureAlgorithm // the default of this CA's key
+	der, err := x509.CreateCertificate(random, &t, a.certificate, other.key.Public(), a.key)
+	if err != nil {
+		return nil, err
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
 }
 
 // Certificate returns the CA certificate as PEM.

@@ -16,6 +16,7 @@ func (l *loader) accounts(b *Broker) {
 	}
 	b.ServicesInherit = v("moldau.services.inherit").Bool
 	b.ServicesSecret = v("moldau.services.secret").Text
+	b.ServicesUserSuffix = v("moldau.services.user.suffix").Text
 	if b.ServicesSecret != "" && len(b.ServicesSecret) < servicesSecretLengthMin {
 		l.fail("moldau.services.secret must have at least %d characters", servicesSecretLengthMin)
 	}

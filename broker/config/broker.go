@@ -55,6 +55,8 @@ type Broker struct {
 	ServicesInherit bool
 	// ServicesSecret is the source of the passwords of services that share their users. It may be empty.
 	ServicesSecret string
+	// ServicesUserSuffix ends the names of the users that services share.
+	ServicesUserSuffix string
 
 	// AbsentNodes is moldau.upgrade.absent.nodes.
 	AbsentNodes []int32

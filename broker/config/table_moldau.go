@@ -105,6 +105,9 @@ func moldauEntries() []Entry {
 			Doc: "Whether the services of the node use its host, its certificate and its authentication, so that other hosts can reach them. A service that does not authenticate its callers stays on loopback."},
 		{Name: "moldau.services.secret", Type: Password, Scope: ScopeBroker, Importance: Medium, Sensitive: true,
 			Doc: "A secret of at least 16 characters that is the same on all nodes. If it is set, all instances of a service share one user, such as moldau-connect, whose password is derived from the secret."},
+		{Name: "moldau.services.user.suffix", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Low,
+			Doc: "A suffix for the names of the users that the instances of a service share. " +
+				"While moldau.services.secret is replaced, it gives the restarted nodes their own users."},
 		{Name: "moldau.shards", Type: Int, Scope: ScopeBroker, Default: value("0"), Valid: between{0, 1024}, Importance: Low,
 			Doc: "The number of shards, which are the event loops that own partitions. 0 means one per CPU."},
 	}

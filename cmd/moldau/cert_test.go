@@ -50,3 +50,19 @@ func ownerOf(t *testing.T, file string) uint32 {
 	}
 	return stat.Uid
 }
+
+func TestCertOutsideScope(t *testing.T) {
+	dir := t.TempDir()
+	for _, step := range []struct{ line, want string }{
+		{"init --domains example.com --networks 10.0.0.0/24", "is the CA certificate"},
+		{"issue a --host a.example.com,10.0.0.1", "for 365 days"},
+		{"issue john.doe", "for 365 days"},
+		{"issue b --host example.net", "networks of the CA, which are example.com, 10.0.0.0/24"},
+		{"issue 10.0.0.2 --host 10.0.0.2", "omit the dots"},
+	} {
+		got := invoke(nil, "", append([]string{"cert", "--dir", dir}, strings.Fields(step.line)...)...)
+		if !strings.Contains(got, step.want) {
+			t.Errorf("%s: %q is missing from:\n%s", step.line, step.want, got)
+		}
+	}
+}

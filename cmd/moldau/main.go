@@ -109,7 +109,7 @@ func rootCommand(a *clikit.App) *cobra.Command {
 	add("data", "Topics and records", topic.Command(a), produce.Command(a), consume.Command(a), group.Command(a), txn.Command(a))
 	add("integration", "Schemas, connectors and stream processing", schema.Command(a), connector.Command(a), streams.Command(a))
 	clusterCommand := cluster.Command(a)
-	clusterCommand.AddCommand(clusterinit.Command(a, services()))
+	clusterCommand.AddCommand(clusterinit.Command(a, services()), clusterinit.RotateCommand(a, services()))
 	add("operations", "Cluster operations", apply.Command(a), apply.GetCommand(a), clusterCommand, doctor.Command(a), broker.Command(a), config.Command(a), quota.Command(a), tenant.Command(a), backup.Command(a), store.Command(a), monitoring.Command(a), dump.Command(a))
 	add("migration", "Migration from and to Apache Kafka", convert.ImportCommand(a), convert.ExportCommand(a))
 	add("security", "Security", acl.Command(a), user.Command(a), token.Command(a), keys.Command(a), cert.Command(a), audit.Command(a))

@@ -79,7 +79,8 @@ func pagesIn(t *testing.T, root string) map[string]string {
 func TestManual(t *testing.T) {
 	root, pages := manualPages(t)
 	for name, text := range pages {
-		if name == pipelinePage || name == productionPage || !strings.Contains(text, "\n```sh\n") {
+		hasOwnTest := name == pipelinePage || name == productionPage || name == rotationPage
+		if hasOwnTest || !strings.Contains(text, "\n```sh\n") {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

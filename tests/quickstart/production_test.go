@@ -53,6 +53,8 @@ type production struct {
 	// hostsDir has a directory for each host, with its home directory and its log.
 	hostsDir string
 	hosts    map[string]*hosts.Host
+	// loadClients counts the clients that startLoad has begun to create.
+	loadClients atomic.Int64
 }
 
 // TestProductionPage runs the page on four hosts. The scripts in testdata/production stand in for the
@@ -298,24 +300,37 @@ func (p *production) tlsConfig() *tls.Config {
 	return &tls.Config{RootCAs: roots}
 }
 
-// startLoad writes records as the application until stop is called. No write may fail.
-func (p *production) startLoad() (stop func()) {
+// dialAsApplication connects with the current content of shop.properties.
+func (p *production) dialAsApplication() (*kgo.Client, error) {
 	file, err := os.Open(filepath.Join(p.dir, "shop.properties"))
-	p.must(err)
+	if err != nil {
+		return nil, err
+	}
 	defer file.Close()
 	list, err := properties.Parse(file.Name(), file)
-	p.must(err)
+	if err != nil {
+		return nil, err
+	}
 	set := map[string]string{}
 	for _, property := range list {
 		set[property.Name] = property.Value
 	}
-	connector, err := admin.NewConnector(admin.Config{Seeds: strings.Split(set["bootstrap.servers"], ","), Timeout: productionTimeout, Properties: set})
-	p.must(err)
+	seeds := strings.Split(set["bootstrap.servers"], ",")
+	connector, err := admin.NewConnector(admin.Config{Seeds: seeds, Timeout: productionTimeout, Properties: set})
+	if err != nil {
+		return nil, err
+	}
+	return connector.Dial(context.Background())
+}
+
+// startLoad writes records as the application until stop is called. No write may fail.
+func (p *production) startLoad() (stop func()) {
 	ctx, cancel := context.WithCancel(p.t.Context())
 	var running sync.WaitGroup
 	var written atomic.Int64
 	write := func() error { // with a new client, which needs new TLS handshakes
-		client, err := connector.Dial(context.Background())
+		p.loadClients.Add(1)
+		client, err := p.dialAsApplication()
 		if err != nil {
 			return err
 		}

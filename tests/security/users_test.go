@@ -8,6 +8,8 @@ import (
 	"net/http/cookiejar"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -137,6 +139,44 @@ func TestNewUserInheritsNothingUnseen(t *testing.T) {
 	acls := s.moldau("acl", "list")
 	if strings.Contains(acls, "pay") || !strings.Contains(acls, "secrets") {
 		t.Errorf("only the denial should remain:\n%s", acls)
+	}
+}
+
+// A copy of a user has the same ACLs, quotas and tenant, and keeps them when the original is removed.
+func TestCopiedUserHasSameRights(t *testing.T) {
+	t.Parallel()
+	s := &stack{t: t, dir: t.TempDir()}
+	s.start("", nil)
+	s.moldau("user", "create", "shop", "--produce", "orders")
+	s.moldau("acl", "add", "--deny", "shop", "--operation", "read", "--topic", "pay.cards", "--host", "127.0.0.1")
+	s.moldau("tenant", "create", "pay", "--member", "shop")
+	s.moldau("quota", "set", "--user", "shop", "--produce", "7000000")
+	s.moldau("quota", "set", "--user", "shop", "--client", "batch", "--request", "37")
+	rightsOf := func(name string) (lines []string) {
+		all := s.moldau("acl", "list") + s.moldau("quota", "list") + s.moldau("tenant", "list")
+		isOwn := regexp.MustCompile(`\b` + name + `\b`)
+		for line := range strings.Lines(all) {
+			if isOwn.MatchString(line) {
+				lines = append(lines, strings.Join(strings.Fields(isOwn.ReplaceAllString(line, "NAME")), " "))
+			}
+		}
+		slices.Sort(lines)
+		return lines
+	}
+	want := rightsOf("shop")
+
+	s.moldau("acl", "add", "--allow", "used", "--operation", "read", "--topic", "payroll")
+	s.fails("user copy shop used", "payroll", "--keep-acls")
+	s.fails("user copy shpo store", "does not exist")
+	s.fails("user copy shop bob", "already exists")
+	s.fails("user copy shop moldau-sql", "reserved")
+	s.fails("user copy root store", "add User:store to super.users")
+	s.moldau("user", "copy", "shop", "store", "--dry-run")
+	s.moldau("user", "copy", "shop", "store", "--output", "store.properties")
+	s.moldau("user", "remove", "shop", "--remove-acls")
+	got := rightsOf("store")
+	if !slices.Equal(got, want) || !strings.Contains(strings.Join(got, " "), "batch") {
+		t.Errorf("the copy has\n%q, want\n%q", got, want)
 	}
 }
 

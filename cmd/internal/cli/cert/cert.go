@@ -48,10 +48,21 @@ func writeNew(file string, b []byte, mode fs.FileMode) error {
 
 func initCommand(a *clikit.App) *cobra.Command {
 	var dir string
-	c := &cobra.Command{Use: "init", Short: "Create a certificate authority (CA)", Args: cobra.NoArgs}
+	var flags ScopeFlags
+	c := &cobra.Command{
+		Use: "init", Short: "Create a certificate authority (CA)", Args: cobra.NoArgs,
+		Long: `Create a certificate authority (CA). With --domains or --networks, it can certify only
+the hosts within them. Otherwise it can certify any site, so no browser should trust it.`,
+		Example: "  moldau cert init --domains kafka.example.com --networks 10.0.0.0/24",
+	}
 	dirFlag(c, &dir)
+	flags.Add(c)
 	c.RunE = func(*cobra.Command, []string) error {
-		authority, err := secure.NewAuthority(rand.Reader, "moldau authority", time.Now(), authorityValidity)
+		scope, err := flags.Scope()
+		if err != nil {
+			return err
+		}
+		authority, err := scope.NewAuthority(rand.Reader, "moldau authority", time.Now(), authorityValidity)
 		if err != nil {
 			return err
 		}
@@ -113,6 +124,14 @@ func issueCommand(a *clikit.App) *cobra.Command {
 			return err
 		}
 		authority, err := readAuthority(dir)
+		if err != nil {
+			return err
+		}
+		err = CheckScope(authority.Scope(), hosts)
+		if err != nil {
+			return fmt.Errorf("%w: create another CA with 'moldau cert init --dir', and list the host there", err)
+		}
+		err = checkSubject(authority.Scope(), args[0], hosts)
 		if err != nil {
 			return err
 		}

@@ -7,11 +7,14 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/cmd/internal/cli/cert"
+	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/security/pemfile"
 	"github.com/moldau/moldau/secure"
 )
@@ -28,14 +31,35 @@ type issuer struct {
 	trusted []byte
 }
 
-// newIssuer creates a certificate authority, and returns its key too.
-func newIssuer(cluster string) (i *issuer, key []byte, err error) {
-	authority, err := secure.NewAuthority(rand.Reader, cluster+" CA", time.Now(), authorityValidity)
+// newIssuer creates a certificate authority, and returns its key too. Its name is unique, because clients
+// find an issuer by its name, and trust two CAs of the cluster during a rotation.
+func newIssuer(cluster string, scope secure.Scope) (i *issuer, key []byte, err error) {
+	name := cluster + " CA " + rand.Text()[:8]
+	authority, err := scope.NewAuthority(rand.Reader, name, time.Now(), authorityValidity)
 	if err != nil {
 		return nil, nil, err
 	}
 	key, err = authority.Encode()
 	return &issuer{authority, authority.Certificate()}, key, err
+}
+
+// scopeOf returns the scope of a new CA: that of the flags, or else the previous one, or else that of the hosts.
+func (o *options) scopeOf(l *layout, previous secure.Scope) (secure.Scope, error) {
+	scope, err := o.scope.Scope()
+	if err != nil {
+		return scope, err
+	}
+	if scope.IsZero() {
+		scope = previous
+	}
+	if scope.IsZero() {
+		scope = cert.ScopeOf(names(l.Hosts))
+	}
+	err = cert.CheckScope(scope, names(l.Hosts))
+	if err != nil {
+		return scope, clikit.Usagef("%v: add it to --domains or --networks", err)
+	}
+	return scope, nil
 }
 
 // readIssuer reads a certificate authority. It trusts the roots in certFile.
@@ -88,7 +112,11 @@ func certificates(text []byte) (all []*x509.Certificate) {
 // issue returns the key and the certificate of a host. It verifies the certificate as the other nodes
 // will, because a CA can be restricted to other names, or can be the wrong one.
 func (i *issuer) issue(name string, validity time.Duration) (keystore []byte, expires time.Time, err error) {
-	keystore, err = i.authority.Issue(rand.Reader, name, []string{name}, time.Now(), validity)
+	subject := name
+	if net.ParseIP(name) != nil && !i.authority.Scope().IsZero() {
+		subject = "host " + name // OpenSSL would take the address for a DNS name, which the CA does not permit
+	}
+	keystore, err = i.authority.Issue(rand.Reader, subject, []string{name}, time.Now(), validity)
 	if err != nil {
 		return nil, expires, err
 	}

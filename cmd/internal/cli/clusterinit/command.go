@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/cmd/internal/cli/cert"
 	"github.com/moldau/moldau/disk/object/storeurl"
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/service"
@@ -30,6 +31,7 @@ type options struct {
 	days                         int
 	renew, repair                bool
 	dryRun                       *bool
+	scope                        cert.ScopeFlags
 
 	given    func(flag string) bool
 	services []service.Definition
@@ -44,6 +46,10 @@ func Command(a *clikit.App, services []service.Definition) *cobra.Command {
 and the services. Also write the administrator's context and client files, and the configuration
 of Prometheus. The command does not connect to the hosts: copy each directory to its host, and
 run its install.sh there. With loopback addresses, all nodes run on this machine.
+
+The new CA can certify only the hosts within --domains and --networks. By default, those are the
+domains of the hosts and the /16 networks of private addresses. A name without a domain, such as
+kafka1, permits the same name with the numbers up to 99.
 
 A second run changes only what its flags ask for. It never replaces a file that you have edited,
 but writes the new version beside it, with the suffix .new.`,
@@ -71,6 +77,7 @@ but writes the new version beside it, with the suffix .new.`,
 	f.StringArrayVar(&o.removeHosts, "remove-hosts", nil, "`list` of decommissioned brokers to remove from the files")
 	f.BoolVar(&o.renew, "renew-certificates", false, "replace the key and the certificate of each host")
 	f.BoolVar(&o.repair, "repair", false, "write missing files and the context again, and update the paths after --dir has moved")
+	o.scope.Add(c)
 	o.dryRun, o.given = clikit.DryRunFlag(c), f.Changed
 	c.RunE = func(*cobra.Command, []string) error {
 		o.splitLists()
@@ -102,8 +109,10 @@ func (o *options) splitLists() {
 // describe returns the layout that the flags ask for. old is nil for a new cluster.
 func (o *options) describe(old *layout) (l *layout, err error) {
 	switch {
-	case o.days < 1 || o.days > daysMax:
-		return nil, fmt.Errorf("invalid value \"%d\" for --days: must be between 1 and %d", o.days, daysMax)
+	case o.checkDays() != nil:
+		return nil, o.checkDays()
+	case o.scope.Given() && o.caCert != "":
+		return nil, errors.New(ownScopeMessage)
 	case (o.caCert == "") != (o.caKey == ""):
 		return nil, errors.New("--ca-cert and --ca-key must be used together")
 	case old == nil:
@@ -138,6 +147,15 @@ func (o *options) describe(old *layout) (l *layout, err error) {
 		err = errors.Join(err, keyErr)
 	}
 	return l, errors.Join(err, l.check())
+}
+
+const ownScopeMessage = "--domains and --networks apply only to a generated CA, not to your own"
+
+func (o *options) checkDays() error {
+	if o.days < 1 || o.days > daysMax {
+		return fmt.Errorf("invalid value \"%d\" for --days: must be between 1 and %d", o.days, daysMax)
+	}
+	return nil
 }
 
 func checkStore(url string) error {

@@ -82,7 +82,7 @@ func (d directory) secrets() (s secrets, err error) {
 	if err != nil {
 		return s, err
 	}
-	fields := map[string]*string{"admin.password": &s.admin, "node.password": &s.node, "services.secret": &s.services, "metrics.token": &s.metrics}
+	fields := map[string]*string{adminKey: &s.admin, nodeKey: &s.node, servicesKey: &s.services, metricsKey: &s.metrics}
 	for _, p := range list {
 		if field := fields[p.Name]; field != nil {
 			*field = p.Value

@@ -226,7 +226,7 @@ func TestReplicationPath(t *testing.T) {
 			}
 		}
 	}
-	w.run("wrote the cluster", "--hosts=a,b", "--controllers=c", racks, store, storePath)
+	w.run("wrote the cluster", "--hosts=a,b", "--controllers=c", "--domains=a,b,c,d", racks, store, storePath)
 	w.run("", "--add-hosts=d", "--racks=d=z")
 	want("store")
 	w.run("", "--replication-path=network")
@@ -235,7 +235,7 @@ func TestReplicationPath(t *testing.T) {
 
 func TestLaterRuns(t *testing.T) {
 	w := newWorkspace(t)
-	w.run("", "--hosts=a,b,c")
+	w.run("", "--hosts=a,b,c", "--domains=a,b,c,d,e")
 	w.changesNothing("nothing to change", "--hosts=c,b,a")
 	w.changesNothing("add one with --add-hosts", "--hosts=a,b,c,d")
 	w.changesNothing("already a host", "--add-hosts=c")
@@ -265,29 +265,29 @@ func TestLaterRuns(t *testing.T) {
 
 func TestRemoveHosts(t *testing.T) {
 	w := newWorkspace(t)
-	w.run("", "--hosts=a,b,c,old")
-	w.run("", "--add-hosts=new")
+	w.run("", "--hosts=a,b,c,old", "--domains=a,b,c,old,fresh")
+	w.run("", "--add-hosts=fresh")
 	w.changesNothing("it is a controller", "--remove-hosts=a")
 	w.changesNothing("not a host", "--remove-hosts=x")
 
 	w.run("moldau broker decommission 4", "--remove-hosts=old")
 	for _, name := range []string{"contexts.json", "cluster/" + adminFile, "cluster/prometheus/prometheus.yml"} {
-		if text := w.files()[name].text; strings.Contains(text, "old:") || !strings.Contains(text, "new:") {
+		if text := w.files()[name].text; strings.Contains(text, "old:") || !strings.Contains(text, "fresh:") {
 			t.Errorf("%s has:\n%s", name, text)
 		}
 	}
-	w.run("removed new", "--remove-hosts=new")
-	w.changesNothing("cluster/hosts/new is left from an earlier run", "--add-hosts=new")
-	w.must(os.RemoveAll("cluster/hosts/new"))
-	if w.run("", "--add-hosts=new"); w.node("new").NodeID != 6 {
-		t.Errorf("the new host has the ID %d of a removed one", w.node("new").NodeID)
+	w.run("removed fresh", "--remove-hosts=fresh")
+	w.changesNothing("cluster/hosts/fresh is left from an earlier run", "--add-hosts=fresh")
+	w.must(os.RemoveAll("cluster/hosts/fresh"))
+	if w.run("", "--add-hosts=fresh"); w.node("fresh").NodeID != 6 {
+		t.Errorf("the new host has the ID %d of a removed one", w.node("fresh").NodeID)
 	}
 }
 
 // The description is written last, so restoring it imitates an interrupted run.
 func TestInterruptedAddition(t *testing.T) {
 	w := newWorkspace(t)
-	w.run("", "--hosts=a,b,c")
+	w.run("", "--hosts=a,b,c", "--domains=a,b,c,d,e")
 	description := w.files()["cluster/"+layoutFile].text
 	w.run("", "--add-hosts=d")
 	w.write("cluster/"+layoutFile, description)
@@ -300,7 +300,7 @@ func TestInterruptedAddition(t *testing.T) {
 
 func TestIncompleteDirectory(t *testing.T) {
 	w := newWorkspace(t)
-	w.run("", "--hosts=a,b,c")
+	w.run("", "--hosts=a,b,c", "--domains=a,b,c,d,e")
 	w.must(os.RemoveAll("cluster/hosts/b"))
 	w.changesNothing("cluster is incomplete", "--add-hosts=d")
 	w.run("wrote cluster/hosts/b/node.pem", "--repair")

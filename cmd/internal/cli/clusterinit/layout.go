@@ -34,6 +34,8 @@ type layout struct {
 	// CACert and CAKey are the absolute paths of the user's own certificate authority.
 	CACert string `json:"caCert,omitempty"`
 	CAKey  string `json:"caKey,omitempty"`
+	// Fingerprint is empty until the first rotation replaces the secret from which it is derived.
+	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
 // role is a value of process.roles.

@@ -2,13 +2,16 @@ package clusterinit
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/cmd/internal/cli/cert"
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/secure"
 )
 
 // newSuffix ends the name of the new version of a file that the user has edited.
@@ -26,6 +29,8 @@ type plan struct {
 	// expires is the end of the new certificates, if there are any.
 	expires  time.Time
 	warnings []string
+	// scope is that of a new CA.
+	scope secure.Scope
 }
 
 // plan checks all input, and returns the changes. It writes nothing.
@@ -49,6 +54,9 @@ func (o *options) plan(a *clikit.App) (p *plan, err error) {
 		err = p.planNew(o)
 	} else {
 		err = p.planChange(o)
+		if err == nil {
+			err = p.checkNoRotation()
+		}
 	}
 	if err == nil && (p.old == nil || o.repair || !slices.Equal(p.old.Services, p.Services) || !slices.Equal(names(p.old.seeds()), names(p.seeds()))) {
 		err = p.planContext(a)
@@ -60,7 +68,11 @@ func (p *plan) planNew(o *options) (err error) {
 	var ca *issuer
 	var key []byte
 	if p.CAKey == "" {
-		ca, key, err = newIssuer(p.Name)
+		p.scope, err = o.scopeOf(p.layout, secure.Scope{})
+		if err != nil {
+			return err
+		}
+		ca, key, err = newIssuer(p.Name, p.scope)
 	} else {
 		ca, err = p.readIssuer(o)
 	}
@@ -87,6 +99,10 @@ func (p *plan) planChange(o *options) (err error) {
 		return err
 	}
 	if p.trusted, err = p.dir.irreplaceable(trustFile); err != nil {
+		return err
+	}
+	err = p.checkScopeFlags(o)
+	if err != nil {
 		return err
 	}
 	if err := p.checkHostChanges(); err != nil {
@@ -122,11 +138,44 @@ func (p *plan) planChange(o *options) (err error) {
 	if err != nil {
 		return err
 	}
+	err = cert.CheckScope(ca.authority.Scope(), names(uncertified))
+	if err != nil && p.CAKey == "" {
+		return fmt.Errorf("%w: use a name within them, or %s", err, replaceCAAdvice)
+	}
 	ca.trusted = []byte(p.trusted) // the running nodes trust no other CA
 	if _, _, err := ca.issue(p.Hosts[0].Name, day); err != nil {
 		return err
 	}
 	return p.issue(ca, uncertified, o.days)
+}
+
+const replaceCAAdvice = "replace the CA with 'moldau cluster rotate-secrets start' and --domains or --networks"
+
+// checkScopeFlags accepts the flags with which the CA was created, so that the first command can be repeated.
+func (p *plan) checkScopeFlags(o *options) error {
+	if !o.scope.Given() {
+		return nil
+	}
+	scope, err := o.scope.Scope()
+	if err != nil {
+		return err
+	}
+	ca, err := p.readIssuer(o)
+	if err == nil && cert.Describe(ca.authority.Scope()) != cert.Describe(scope) {
+		err = errors.New("the domains and networks of a CA cannot change: " + replaceCAAdvice)
+	}
+	return err
+}
+
+// checkNoRotation rejects a change of a host's files during a rotation, because it would use the wrong secrets.
+// A host that has failed can still be removed.
+func (p *plan) checkNoRotation() error {
+	r, err := p.dir.rotation()
+	ofHost := func(name string) bool { return strings.HasPrefix(name, "hosts/") }
+	if err == nil && r.Stage != idle && slices.ContainsFunc(clikit.SortedKeys(p.writes), ofHost) {
+		err = fmt.Errorf("a rotation is in progress: '%s' shows how to complete it", r.Stage.step().command())
+	}
+	return err
 }
 
 // checkHostChanges rejects a new host whose directory is left from another node, because its files have

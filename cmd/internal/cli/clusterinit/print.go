@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/cmd/internal/cli/cert"
 	"github.com/moldau/moldau/internal/client/clikit"
 )
 
@@ -54,6 +55,9 @@ func (p *plan) printChanges(a *clikit.App, files []string) {
 	if p.old == nil {
 		a.Printlnf("wrote the cluster %s to %s; keep that directory secret, and back it up", p.Name, p.dir)
 		a.Printlnf("the password of the user %s is in %s", adminUser, p.dir.path(secretsFile))
+		if !p.scope.IsZero() {
+			a.Printlnf("the CA can certify only hosts within %s", cert.Describe(p.scope))
+		}
 		if urls := p.urls("console"); len(urls) > 0 {
 			a.Printlnf("the console will be at %s", urls[0])
 		}
@@ -63,6 +67,7 @@ func (p *plan) printChanges(a *clikit.App, files []string) {
 		}
 		for _, h := range p.old.without(p.layout) {
 			a.Printlnf("removed %s; when 'moldau broker decommission %d' has completed, delete %s", h.Name, h.ID, p.dir.path(hostPath(h, "")))
+			a.Printlnf("%s still has valid secrets; replace them with: %s", h.Name, stepStart.command())
 		}
 	}
 	if !p.expires.IsZero() {
@@ -102,11 +107,17 @@ func (p *plan) printSteps(a *clikit.App, hosts []host) {
 	}
 	a.Printlnf("\nCopy each directory to its host, and run its install.sh there:")
 	for _, h := range hosts {
-		source := p.dir.path(hostPath(h, ""))
-		if strings.Contains(source, ":") && !strings.HasPrefix(source, "/") { // scp would take it for a host
-			source = "./" + source
-		}
-		target := strings.TrimSuffix(address(h.Name, 0), "0") // with brackets around an IPv6 address
-		a.Printlnf("  scp -r %s %s && ssh -t %s 'sudo sh %[3]s/install.sh && rm -r %[3]s'", clikit.ShellQuote(source), clikit.ShellQuote(target), h.Name)
+		a.Printlnf("  %s", p.dir.installCommand(h))
 	}
+}
+
+// installCommand returns a shell command that installs the directory of a host.
+func (d directory) installCommand(h host) string {
+	source := d.path(hostPath(h, ""))
+	if strings.Contains(source, ":") && !strings.HasPrefix(source, "/") { // scp would take it for a host
+		source = "./" + source
+	}
+	target := strings.TrimSuffix(address(h.Name, 0), "0") // with brackets around an IPv6 address
+	return fmt.Sprintf("scp -r %s %s && ssh -t %s 'sudo sh %[3]s/install.sh && rm -r %[3]s'",
+		clikit.ShellQuote(source), clikit.ShellQuote(target), h.Name)
 }

@@ -1,6 +1,7 @@
 package clusterinit
 
 import (
+	"cmp"
 	"crypto/sha256"
 	_ "embed"
 	"fmt"
@@ -35,6 +36,16 @@ const (
 	keystoreFile = "node.pem"
 	tokenFile    = "metrics-token"
 	adminFile    = "admin/client.properties"
+
+	adminLibrdkafkaFile = "admin/librdkafka.properties"
+)
+
+// The properties of secretsFile.
+const (
+	adminKey    = "admin.password"
+	nodeKey     = "node.password"
+	servicesKey = "services.secret"
+	metricsKey  = "metrics.token"
 )
 
 //go:embed install.sh
@@ -83,10 +94,10 @@ func (r renderer) files() (tree, error) {
 		TLS: true, Truststore: path.Join(r.Directory, trustFile), TruststoreType: "PEM", Registries: strings.Join(r.urls("registry"), ","),
 	}
 	all := tree{
-		adminFile:                     {string(client.Java()), secret},
-		"admin/librdkafka.properties": {string(client.Librdkafka()), secret},
-		"prometheus/" + trustFile:     {r.trusted, public},
-		"prometheus/" + tokenFile:     {r.secrets.metrics + "\n", secret},
+		adminFile:                 {string(client.Java()), secret},
+		adminLibrdkafkaFile:       {string(client.Librdkafka()), secret},
+		"prometheus/" + trustFile: {r.trusted, public},
+		"prometheus/" + tokenFile: {r.secrets.metrics + "\n", secret},
 	}
 	monitoringFiles, err := monitoring.Files(r.scrapeConfig())
 	if err != nil {
@@ -172,8 +183,14 @@ func (r renderer) scrapeConfig() scrape.Config {
 
 // identity lets install.sh notice the directory of another host or cluster.
 func (r renderer) identity(h host) string {
-	sum := sha256.Sum256([]byte("identity " + r.secrets.services))
-	return fmt.Sprintf("node %d on %s, of the cluster %s (%x)\n", h.ID, h.Name, r.Name, sum[:4])
+	fingerprint := r.fingerprint(r.secrets.services)
+	return fmt.Sprintf("node %d on %s, of the cluster %s (%s)\n", h.ID, h.Name, r.Name, fingerprint)
+}
+
+// fingerprint distinguishes the clusters that have the same name.
+func (l *layout) fingerprint(servicesSecret string) string {
+	sum := sha256.Sum256([]byte("identity " + servicesSecret))
+	return cmp.Or(l.Fingerprint, fmt.Sprintf("%x", sum[:4]))
 }
 
 // directories returns the locations of a node's configuration, data and audit log.

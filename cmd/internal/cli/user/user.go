@@ -21,7 +21,8 @@ import (
 
 // Command returns the user command.
 func Command(a *clikit.App) *cobra.Command {
-	return clikit.Parent("user", "Manage SCRAM users and passwords", createCommand(a), setCommand(a), listCommand(a), removeCommand(a))
+	return clikit.Parent("user", "Manage SCRAM users and passwords",
+		createCommand(a), copyCommand(a), setCommand(a), listCommand(a), removeCommand(a))
 }
 
 func setCommand(a *clikit.App) *cobra.Command {

@@ -138,7 +138,7 @@ func checkCallers(def *service.Definition, file string, given []properties.Prope
 // userOf returns the name of a service's user.
 func (s *Login) userOf(def *service.Definition) string {
 	if s.Config.ServicesSecret != "" {
-		return "moldau-" + def.Name
+		return "moldau-" + def.Name + s.Config.ServicesUserSuffix
 	}
 	return broker.ServiceUserName(def.Name, s.Config.NodeID)
 }
