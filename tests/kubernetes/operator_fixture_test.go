@@ -60,7 +60,8 @@ func (o operated) example(name, image string) string {
 		"  scaling:\n", "  scaling:\n    diskLimitPercent: 100\n",
 		// Fewer internal partitions make the moves faster.
 		"\n  config:\n    auto.create", "\n  config:\n    offsets.topic.num.partitions: 3\n    auto.create",
-		"  connect:\n", "  connect:\n    config: {offset.storage.partitions: 1, status.storage.partitions: 1}\n",
+		"\n    config:\n      moldau.connector",
+		"\n    config:\n      offset.storage.partitions: 1\n      status.storage.partitions: 1\n      moldau.connector",
 	).Replace(string(text))
 }
 
