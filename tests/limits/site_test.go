@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math/bits"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -26,6 +27,8 @@ const (
 	loadTimeout = 15 * time.Minute
 	// pollPause is long, so that the requests of the test add little to the CPU time of a service.
 	pollPause = 500 * time.Millisecond
+	// backoffSecondsMax is the longest pause of a client between two attempts.
+	backoffSecondsMax = 16
 )
 
 // site is a node that runs services with their default memory limit.
@@ -162,13 +165,20 @@ func (s *site) try(method, url string, body, result any) error {
 }
 
 // concurrently runs clients at the same time. A client starts again after a refusal that asks for a retry.
+// Its backoff doubles, as in real clients. Otherwise the cost of the refusals would depend on the host.
 func (s *site) concurrently(clients int, client func(i int) error) {
 	s.t.Helper()
 	results := make(chan error, clients)
 	for i := range clients {
 		go func() {
+			var err error
+			seconds := 0
 			results <- wait.Every(loadTimeout, time.Second, func() error {
-				err := client(i)
+				seconds++
+				if bits.OnesCount(uint(seconds)) > 1 && seconds%backoffSecondsMax != 0 {
+					return err
+				}
+				err = client(i)
 				refusal, isStatus := err.(*statusError)
 				if err == nil || (isStatus && refusal.retryAfter != "") {
 					return err
