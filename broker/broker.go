@@ -107,6 +107,7 @@ type Broker struct {
 	offline      status.LostDirs
 	lock         []interface{ Close() error }
 	dirs         []*logdir.Dir
+	memory       memoryPlan
 	tails        *tail.Arena // shared by dirs; nil if there is no memory for tails
 	holder       *published.Holder
 	quorum       *quorum.Quorum
@@ -219,13 +220,14 @@ func New(cfg Config) (*Broker, error) {
 	}
 	l := life.New()
 	b := &Broker{
-		tls: tlsnet.New(),
+		tls: tlsnet.New(), memory: cfg.planMemory(),
 		cfg: cfg, internal: memnet.NewUntil(cfg.Clock, l.Over()), life: l,
 		listenerGate: &listenerGate{events: cfg.Events}, ready: make(chan struct{}), failed: make(chan error, 1), stop: make(chan struct{}),
 		lag: status.NewLag(), waits: waits.NewBoard(cfg.Clock), tails: tail.NewArena(cfg.tailBytes(), cfg.Tuning.TailChunkBytes),
 	}
 	if b.encryption.b = b; cfg.MasterKey != nil {
 		b.keys = seal.NewKeys(cfg.Entropy)
+		b.keys.SetBufferBytes(b.memory.records)
 	}
 	b.listenerGate.mistaken = b.onMistakenIdentity
 	b.kinds = coordinatorKinds(cfg.Settings, &cfg.Tuning, b.producersFencedBelow, b.fail)

@@ -47,6 +47,9 @@ func (b *Broker) cleanerSettings() func() cleaner.Settings {
 			return r.settings
 		}
 		c := config.ResolveCleaner(b.layers(img, ""))
+		if !c.DedupeSet {
+			c.DedupeBytes = min(c.DedupeBytes, b.memory.cleanerKeys)
+		}
 		if !c.Enabled {
 			c.Threads = 0
 		}

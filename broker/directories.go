@@ -64,15 +64,3 @@ func (b *Broker) cordoned(img *metaimage.Image) (dirs []*logdir.Dir) {
 func (b *Broker) moveRate() int64 {
 	return config.ResolveThrottle(b.layers(b.holder.Load(), ""), "replica.alter.log.dirs.io.max.bytes.per.second")
 }
-
-// tailShares limits the default memory for tails to a fraction of the process's limit. The tails are not
-// on Go's heap, so they must fit into the margin that its soft limit leaves.
-const tailShares = 16
-
-// tailBytes returns the memory for the tails of busy partitions.
-func (c *Config) tailBytes() int64 {
-	if c.MemoryLimit == 0 || c.Settings.Static["moldau.disk.tail.bytes"] != "" {
-		return c.Settings.DiskTailBytes
-	}
-	return min(c.Settings.DiskTailBytes, c.MemoryLimit/tailShares)
-}

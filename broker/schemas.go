@@ -24,7 +24,7 @@ const (
 
 func (b *Broker) newValidation() *validation.Service {
 	cfg := validation.Config{
-		Clock: b.cfg.Clock, Events: b.cfg.Events, Life: b.life, HeldBytesMax: b.cfg.Settings.RequestMemoryBytes / heldShare,
+		Clock: b.cfg.Clock, Events: b.cfg.Events, Life: b.life, HeldBytesMax: b.memory.requests / heldShare,
 		Policy: func(id kafka.UUID) *schemaapi.Policy {
 			img := b.manager.Load().Image()
 			return b.schemaPolicy(img, img.Topic(id))

@@ -44,7 +44,7 @@ func (b *Broker) Snapshot(s *observe.Snapshot) {
 		s.Authentications = append(s.Authentications, observe.Authentications(c))
 	}
 	b.snapshotEncryption(&s.Encryption)
-	status.Requests(s, status.Server{Running: b.server.Load(), MemoryBytes: b.cfg.Settings.RequestMemoryBytes},
+	status.Requests(s, status.Server{Running: b.server.Load(), MemoryBytes: b.memory.requests},
 		status.Server{Running: b.controller, MemoryBytes: controllerMemoryBytes}, b.cfg.Clock)
 	if b.quorum != nil {
 		status.Controller(s, b.cfg.Settings.NodeID, b.quorum, img, b.cfg.Clock)

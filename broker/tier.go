@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/moldau/moldau/broker/config"
@@ -10,6 +11,8 @@ import (
 
 // startTier creates the tier service and verifies the object store.
 func (b *Broker) startTier(ctx context.Context) error {
+	tuning := b.cfg.Tuning.Tier
+	tuning.ObjectBytes = cmp.Or(tuning.ObjectBytes, tier.ObjectBytesWithin(b.memory.uploads))
 	b.tier = tier.New(tier.Config{
 		NodeID: b.cfg.Settings.NodeID, ClusterID: b.identity.ClusterID, Store: b.cfg.Store,
 		Clock: b.cfg.Clock, Entropy: b.cfg.Entropy, Events: b.cfg.Events, Waits: b.waits, Life: b.life, Dirs: b.dirs, Keys: b.keys,
@@ -17,7 +20,8 @@ func (b *Broker) startTier(ctx context.Context) error {
 		DeletionImage: b.deletionImage,
 		OnFailure:     b.fail,
 		Labeled:       func(loop func()) { b.labeled("tier", loop) },
-		Tuning:        b.cfg.Tuning.Tier,
+		Tuning:        tuning,
+		CacheBytes:    b.memory.tierCache,
 	})
 	return b.tier.Check(ctx)
 }

@@ -98,6 +98,7 @@ type Broker struct {
 	LogLevel                            string   // debug, info, warn or error
 	Shards                              int      // 0 means one per CPU
 	RequestMemoryBytes                  int64    // at least SocketRequestMaxBytes
+	RequestMemorySet                    bool     // a property sets RequestMemoryBytes
 
 	Durability kafka.Durability // default for new topics
 
@@ -292,7 +293,9 @@ func (b *Broker) fill(l Layers) {
 
 	b.SocketRequestMaxBytes = num("socket.request.max.bytes")
 	b.RequestMemoryBytes = max(v("moldau.request.memory.bytes").Int, int64(b.SocketRequestMaxBytes))
-	if queued := v("queued.max.request.bytes").Int; queued > 0 && b.Static["moldau.request.memory.bytes"] == "" {
+	b.RequestMemorySet = b.Static["moldau.request.memory.bytes"] != ""
+	if queued := v("queued.max.request.bytes").Int; queued > 0 && !b.RequestMemorySet {
+		b.RequestMemorySet = true
 		b.RequestMemoryBytes = max(queued, int64(b.SocketRequestMaxBytes))
 	}
 	b.ConnectionsMaxIdle = ms("connections.max.idle.ms")

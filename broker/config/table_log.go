@@ -16,7 +16,8 @@ func logEntries() []Entry {
 		{Name: "log.cleaner.backoff.ms", Type: Long, Scope: ScopeBroker, Default: value("15000"), Valid: atLeast{0}, Dynamic: Cluster, Importance: Medium,
 			Doc: "How long the log cleaner sleeps when there are no logs to compact."},
 		{Name: "log.cleaner.dedupe.buffer.size", Type: Long, Scope: ScopeBroker, Default: value("134217728"), Dynamic: Cluster, Importance: Medium,
-			Doc: "The total memory that all log cleaner threads use to deduplicate keys."},
+			Doc: "The total memory that all log cleaner threads use to deduplicate keys. " +
+				"Unless it is set, it is at most a sixteenth of the memory limit of the process."},
 		{Name: "log.cleaner.delete.retention.ms", Type: Long, Scope: ScopeBroker, Default: value("86400000"), Valid: atLeast{0}, Dynamic: Cluster, Importance: Medium,
 			Doc: "How long tombstones are retained in compacted topics. Topics can override it with delete.retention.ms."},
 		{Name: "log.cleaner.enable", Type: Boolean, Scope: ScopeBroker, Default: value("true"), Importance: Medium,

@@ -89,7 +89,9 @@ func moldauEntries() []Entry {
 		{Name: "moldau.raft.lease.ms", Type: Int, Scope: ScopeBroker, Default: value("250"), Valid: between{5, 60_000}, Importance: Low,
 			Doc: "The time without contact with a majority of voters after which the active controller resigns. Must not exceed moldau.raft.heartbeat.ms."},
 		{Name: "moldau.request.memory.bytes", Type: Long, Scope: ScopeBroker, Default: value("117440512"), Valid: atLeast{4 << 20}, Importance: Medium,
-			Doc: "The total memory for client requests that are being received or processed. The effective value is at least socket.request.max.bytes."},
+			Doc: "The total memory for client requests that are being received or processed. " +
+				"A value that is set is raised to socket.request.max.bytes. " +
+				"Unless it is set, it is at most an eighth of the memory limit of the process."},
 		{Name: "moldau.sasl.oauthbearer.groups.claim.delimiter", Type: String, Scope: ScopeBroker, Default: value(","), Importance: Low, Protects: true,
 			Doc: "The separator of the names in a groups claim that is a string: one character, space or none."},
 		{Name: "moldau.sasl.oauthbearer.groups.claim.name", Type: String, Scope: ScopeBroker, Importance: Medium, Protects: true,

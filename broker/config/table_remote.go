@@ -69,7 +69,8 @@ func remoteEntries() []Entry {
 		{Name: "moldau.store.replacement.enable", Type: Boolean, Scope: ScopeBroker, Default: value("false"), Importance: Low,
 			Doc: "Whether the broker starts although moldau.store.url is not the store that the cluster has used so far. It writes no records there until moldau store replace has run."},
 		{Name: "moldau.tier.cache.bytes", Type: Long, Scope: ScopeBroker, Default: value("268435456"), Valid: atLeast{1 << 10}, Importance: Medium,
-			Doc: "The maximum memory for records that were read from the object store."},
+			Doc: "The maximum memory for records that were read from the object store. " +
+				"Unless it is set, it is at most 3/32 of the memory limit of the process."},
 		{Name: "moldau.tier.upload.ms", Type: Long, Scope: ScopeBroker, Default: value("3600000"), Valid: atLeast{1}, Dynamic: Cluster, Importance: Medium,
 			Doc: "The time after which the records of a tiered partition are uploaded even if their segment is not closed."},
 	}

@@ -49,6 +49,8 @@ type Config struct {
 	// OnFailure stops the node.
 	OnFailure func(error)
 	Tuning    tune.Tier
+	// CacheBytes replaces moldau.tier.cache.bytes if it is not 0.
+	CacheBytes int64
 	// Labeled runs a loop with the profiler label of the service.
 	Labeled func(loop func())
 }

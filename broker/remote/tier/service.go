@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -75,7 +76,7 @@ func New(cfg Config) *Service {
 	if cfg.Store != nil {
 		store = cfg.Store
 	}
-	cache := s.Settings().CacheBytes
+	cache := cmp.Or(cfg.CacheBytes, s.Settings().CacheBytes)
 	s.client = &remote.Client{Store: store, Clock: cfg.Clock, Context: ctx, Timeout: s.tuning.RequestTimeout}
 	s.catalog = remote.NewCatalog(s.client, cfg.ClusterID, cache/catalogShare)
 	s.reader = remote.NewReader(remote.ReaderConfig{

@@ -16,10 +16,18 @@ const (
 	// commitObjectsMax is the maximum number of data objects that one job writes. A job also commits
 	// when it has written the size of one full object.
 	commitObjectsMax = 32
-	// largeUploadsMax is the maximum number of objects above largeBytes that are in memory.
+	// largeUploadsMax is the maximum number of large objects that are in memory. An object is large
+	// from 1/largeShare of the full size on.
 	largeUploadsMax = 4
-	largeBytes      = 4 << 20
+	largeShare      = 16
+	// objectBytesMin is the smallest full size of an object. Smaller ones would cost too many requests.
+	objectBytesMin = 4 << 20
 )
+
+// ObjectBytesWithin returns the full size of an object with which the large uploads fit into memoryBytes.
+func ObjectBytesWithin(memoryBytes int64) int64 {
+	return min(format.ObjectBytes, max(memoryBytes/largeUploadsMax, objectBytesMin))
+}
 
 // hasGap reports whether offsets between the root and the leader's log are lost. Only the unclean
 // election of a damaged replica causes that.
@@ -77,7 +85,7 @@ func (j *job) uploadObject(from, upTo int64, producers *seglog.ProducerTable, ep
 	var b format.Builder
 	large := false
 	for next := from; next < upTo; next = b.End() {
-		if b.Bytes() >= largeBytes && !large {
+		if b.Bytes() >= max(j.s.tuning.ObjectBytes/largeShare, format.ChunkBytes) && !large {
 			if large = true; !j.s.takeLargeSlot() {
 				return nil, errOutdated
 			}

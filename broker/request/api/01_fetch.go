@@ -38,10 +38,12 @@ const (
 //   - A fetch waits until min_bytes are available, max_wait_ms has elapsed, or a partition has an
 //     error. Records from the object store or from a closed segment end the wait regardless of min_bytes.
 //   - The first batch is returned even if it exceeds the limits, so that consumers make progress.
+//   - A fetch that has records but no memory for them waits for it, even beyond max_wait_ms.
 //   - Package consumerread selects the batches, unless the request has mirrorapi.ExactTag.
 type fetchCall struct {
 	h        *Handler
 	listener string
+	claim    *server.Claim
 	req      fetchRequest
 	img      *metaimage.Image
 	may      access.Permissions
@@ -107,6 +109,7 @@ func (h *Handler) fetchCallOf(c *server.Conn) *fetchCall {
 		h: h, listener: c.Listener.Name, wait: shard.NewFetchWait(), watched: watchedNone,
 		timer: h.cfg.Clock.NewTimer(0), sends: make([]*shard.Fetch, h.cfg.Manager.Shards()),
 	}
+	s.claim = c.Claim()
 	s.timer.Stop()
 	c.State = s
 	return s
@@ -144,6 +147,9 @@ func (h *Handler) fetch(req *server.Request) (server.Body, bool, error) {
 	}
 	c.hintLeaders()
 	c.confirmFollowerStarts(req)
+	if !c.early && !c.readWithMemory(req) {
+		return nil, false, errConnectionGone
+	}
 	body := c.respond()
 	if payer.Charged() || member != nil {
 		size := c.encoder.bytes()

@@ -37,7 +37,8 @@ func (h *Handler) shareFetch(req *server.Request) (server.Body, bool, error) {
 	}
 	member := h.tenants.LimitMemberFetch(req.Conn, &r.MaxBytes)
 	f := &leader.Fetch{
-		Acks: c.acks, MaxWait: min(millis(r.MaxWaitMillis), waitMax), MaxBytes: h.cfg.Keys.ResponseBytes(h.responseBudget(r.MaxBytes).left),
+		Acks: c.acks, MaxWait: min(millis(r.MaxWaitMillis), waitMax),
+		MaxBytes: h.responseBudget(r.MaxBytes).left, Memory: req.Conn.Claim(),
 		MaxRecords: int64(r.MaxRecords), BatchSize: int64(r.BatchSize), Exact: r.ShareAcquireMode == 1, Allowed: c.mayRead, Gone: req.Conn.Closed(),
 	}
 	f.MaxBytes = h.quotas.LimitShareFetch(payer, f.MaxBytes)

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/broker/storage/consumerread"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
@@ -17,11 +18,14 @@ import (
 
 // This file reads the records for a consumer's fetch.
 
-// read opens the byte ranges, within the limits of the request.
-func (c *fetchCall) read() {
+// read opens the byte ranges, within the limits of the request. awaited is the memory that the fetch already
+// holds. read returns the memory without which the response stays empty, or 0.
+func (c *fetchCall) read(awaited int) (needed int) {
 	budget := c.h.responseBudget(c.req.maxBytes)
-	budget.left = c.h.cfg.Keys.ResponseBytes(budget.left)
-	c.log = consumerLog{c: c}
+	c.log = consumerLog{c: c, memory: fetchClaim{claim: c.claim, held: awaited}}
+	if c.h.cfg.Keys.InUse() {
+		budget.left = min(budget.left, c.log.memory.allowance())
+	}
 	for i := range c.parts {
 		p := &c.parts[i]
 		if (p.isLocal() || p.isRemote()) && !budget.full() {
@@ -29,7 +33,12 @@ func (c *fetchCall) read() {
 			c.excuseUpload(p)
 		}
 	}
+	c.claim.Hold(c.log.memory.used)
+	if budget.empty {
+		needed = c.log.memory.needed
+	}
 	c.log = consumerLog{}
+	return needed
 }
 
 // excuseUpload empties the response for a partition whose segment was removed during the read because it
@@ -80,10 +89,15 @@ func (c *fetchCall) readPartition(p *fetchPartition, budget *responseBudget) {
 			c.h.cfg.Tier.Reader().NoteProgress(root, p.offset, resp.Progress)
 		}
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, errNoMemory) {
 		p.code = readError(err)
 	}
 	if resp.Extent == nil {
+		return
+	}
+	built := resp.Extent.InMemory() && resp.Extent.Unsealed() == nil // by consumerread, without Unseal
+	if built && !c.log.memory.take(int(resp.Extent.Len)) {
+		resp.Extent.Release()
 		return
 	}
 	p.extent = resp.Extent
@@ -126,6 +140,7 @@ func (p *fetchPartition) inTier(offset int64) bool {
 type consumerLog struct {
 	c         *fetchCall
 	p         *fetchPartition
+	memory    fetchClaim
 	prepared  int64      // the offset for which gather has waited
 	tierBytes int        // size of the tiered records in the response so far
 	deadline  clock.Mono // for loads from the object store; 0 until the first is needed
@@ -152,7 +167,7 @@ func (l *consumerLog) Read(plan seglog.ReadPlan) (*extent, error) {
 func (l *consumerLog) readTier(root *metarecord.Root, plan seglog.ReadPlan) (*extent, error) {
 	reader := l.c.h.cfg.Tier.Reader()
 	plan.UpTo = min(plan.UpTo, root.End)
-	plan.MaxBytes = min(plan.MaxBytes, reader.ResponseBytesMax()-l.tierBytes)
+	plan.MaxBytes = min(plan.MaxBytes, min(reader.ResponseBytesMax(), l.memory.allowance())-l.tierBytes)
 	if plan.From == l.prepared {
 		return reader.Read(root, plan), nil
 	}
@@ -180,8 +195,20 @@ func (l *consumerLog) loadWait() time.Duration {
 	return l.deadline.Sub(now)
 }
 
-// Unseal implements consumerread.Log.
+// Unseal implements consumerread.Log. It charges the memory of an extent that is not sent from a file, and
+// copies tiered records, so that a stalled client holds nothing in the tier cache.
 func (l *consumerLog) Unseal(ext *extent, plan seglog.ReadPlan) error {
+	h, copied := l.c.h, ext.Unsealed()
+	sealed := h.cfg.Keys.InUse()
+	inMemory := sealed || copied != nil || ext.InMemory()
+	if inMemory && !l.memory.take(max(cap(copied), buffer.ClassSize(int(ext.Len)))) {
+		return errNoMemory
+	}
+	if !sealed && copied == nil && ext.InMemory() {
+		b := h.fetchMemory.Borrow(int(ext.Len))[:ext.Len]
+		_, _ = ext.File.ReadAt(b, ext.Off) // a read from memory cannot fail
+		ext.Replace(b, h.fetchMemory.Return)
+	}
 	return l.p.handle.Unseal(ext, plan)
 }
 

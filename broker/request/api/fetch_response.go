@@ -73,11 +73,8 @@ func readError(err error) kafka.ErrorCode {
 	return kafka.ErrKafkaStorageError
 }
 
-// respond reads the records and encodes the response (Fetch versions 4 to 18).
+// respond encodes the response (Fetch versions 4 to 18).
 func (c *fetchCall) respond() server.Body {
-	if !c.early {
-		c.read()
-	}
 	c.h.stats.fetchDone(c.parts)
 	c.choose()
 	e := &c.encoder

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -56,6 +57,9 @@ type Config struct {
 	Manager     *shard.Manager
 	Controllers Controllers
 	Dirs        []*logdir.Dir
+	// RequestBytes and RecordBytes are the node's memory for requests, and for the records of responses.
+	// SessionBytes is the memory for fetch sessions. Zero selects the setting or the default.
+	RequestBytes, RecordBytes, SessionBytes int64
 	// Layers returns the configuration layers of a topic in an image, or those of the broker if
 	// topic is empty.
 	Layers func(img *metaimage.Image, topic string) config.Layers
@@ -165,7 +169,7 @@ func New(cfg Config) *Handler {
 	}
 	budgets := make(map[*logdir.Dir]*dirBudgets, len(cfg.Dirs))
 	for _, d := range cfg.Dirs {
-		budgets[d] = newDirBudgets(cfg.Settings.RequestMemoryBytes)
+		budgets[d] = newDirBudgets(cmp.Or(cfg.RequestBytes, cfg.Settings.RequestMemoryBytes))
 	}
 	h := &Handler{
 		cfg: cfg, servesConsumerGroups: servesConsumerGroups(cfg.Settings), guard: newGuard(), rules: brokerRules(),
@@ -173,7 +177,7 @@ func New(cfg Config) *Handler {
 		tenants: access.TenantLimiter{
 			Tenants: cfg.Tenants, Access: cfg.Access, Clock: cfg.Clock, Image: cfg.Manager.Image,
 		},
-		sessions: fetchsession.NewCache(cfg.Settings.FetchSessionSlots, cfg.Clock, cfg.Entropy),
+		sessions: fetchsession.NewCache(cfg.Settings.FetchSessionSlots, cfg.SessionBytes, cfg.Clock, cfg.Entropy),
 		followers: fetchsession.NewFollowers(fetchsession.FollowersConfig{
 			Clock: cfg.Clock, Entropy: cfg.Entropy, PartitionsMax: requestElementsMax,
 			Throttle: cfg.Throttle, ArrivalMax: cfg.ArrivalMax,
@@ -181,6 +185,7 @@ func New(cfg Config) *Handler {
 		unpack: newDecompressors(), budgets: budgets, creating: make(map[*coord.Kind]chan string), wanted: newWantedTopics(),
 		confirmations: confirmations{wake: make(chan struct{}, 1)},
 	}
+	h.fetchMemory.SetSize(cfg.RecordBytes)
 	h.shares = newShares(h)
 	for _, k := range cfg.Coordinators {
 		h.creating[k] = make(chan string, 1)

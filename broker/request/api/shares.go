@@ -28,6 +28,7 @@ func newShares(h *Handler) *leader.Service {
 	return leader.New(leader.Config{
 		Settings: c.Settings, Clock: c.Clock, Events: c.Events, Manager: c.Manager, Host: shareHost{h},
 		Layers: c.Layers, CatchUp: c.CatchUp, Stop: c.Stop, Life: c.Life, Tier: c.Tier,
+		RecordBytes: c.RecordBytes,
 	})
 }
 

@@ -16,6 +16,9 @@ const (
 	// frameTrustBytesMax is the largest buffer allocated up front for a connection that has already
 	// sent frames of that size.
 	frameTrustBytesMax = 16 << 20
+	// provenBytes is the part of a large frame of a new size that must arrive before its buffer is
+	// allocated. Random lengths would otherwise fill the heap with garbage.
+	provenBytes = 256 << 10
 	// smallFrameBytesMax is the largest declared length of a small frame. Small frames may use the
 	// budget's reserve, so that very large frames never block them.
 	smallFrameBytesMax = 2 << 20
@@ -24,6 +27,14 @@ const (
 	// needs, but they keep 1/smallShare.
 	largeShare = 2
 	smallShare = 8
+	// The chunks of small frames may use 1/chunkShare of the budget, and so may those of large frames.
+	// Only chunks are held during a wait, so the rest of the budget always becomes free again.
+	chunkShare = 8
+	// Frames above buffer.SizeMax get fewer chunks, because one of their buffers can fill the budget.
+	oversizedChunkShare = 32
+	// 1/tinyShare of the budget is reserved for frames of up to frameChunkBytes, so that heartbeats
+	// and fetches do not wait for slow producers.
+	tinyShare = 64
 	// followerBytes is the budget for follower requests. A Fetch for 100,000 partitions takes about
 	// 6 MiB.
 	followerBytes = 16 << 20
@@ -35,30 +46,39 @@ const (
 	// evictionsMax is the maximum number of frames evicted per round, so that closing many
 	// connections does not delay the requests being served.
 	evictionsMax = 16
-	// stalledAfter is the time without progress after which a frame may be evicted while others
-	// wait for memory.
-	stalledAfter = time.Second
-	// starvedAfter is the age after which an incomplete frame that waits for memory may be
-	// deadlocked with other such frames.
-	starvedAfter = 2 * time.Second
+	// stalledAfter is the time without progress after which a frame may be evicted if it blocks others.
+	// A busy client or a lost packet can cause such a pause. Only after abandonedAfter is a frame
+	// evicted for any waiting frame.
+	stalledAfter   = time.Second
+	abandonedAfter = 10 * time.Second
+	// A frame is slow if less than 1/paceShare of it, or less than frameChunkBytes, arrives within
+	// stalledAfter. At that rate, it takes twice as long as the default request timeout of clients.
+	paceShare = 64
 )
 
 // Budget limits the memory of all requests of a node, from the arrival of their first byte until
 // their last part is written to a log. It is safe for concurrent use.
+//
+// A frame gets its chunks without waiting, and then waits at most once, for its whole buffer. Frames
+// therefore cannot wait for each other in a cycle.
 type Budget struct {
 	clock clock.Clock
 	max   int64
 
-	mu         sync.Mutex
-	used       int64
-	large      int64 // the part of used that large frames hold
-	stuck      int64 // the part of used that waiting frames hold
-	waiters    queue // ordered by declared size, smallest first
-	waking     bool  // a large frame was granted memory and has not run yet
-	incomplete map[*arrival]struct{}
-	evicted    uint64
+	mu          sync.Mutex
+	used        int64
+	large       int64 // the part of used that large frames hold
+	smallChunks int64 // the part of used that is in the chunks of small frames
+	largeChunks int64 // the part of large that is in chunks
+	waiters     queue // ordered by declared size, smallest first
+	waking      bool  // a large frame was granted memory and has not run yet
+	incomplete  map[*arrival]struct{}
+	evicted     uint64
 
 	cache buffer.Kept
+	// spare is a free buffer that is too large for the cache. It is kept while large frames wait,
+	// because a series of such buffers would outrun the garbage collector.
+	spare []byte
 }
 
 // NewBudget returns a budget of maxBytes.
@@ -82,11 +102,10 @@ func (b *Budget) Evicted() uint64 {
 
 // begin registers a frame that has started to arrive.
 func (b *Budget) begin(a *arrival) {
-	now := b.clock.Mono()
-	a.progress.Store(int64(now))
+	a.restart(b.clock.Mono())
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	a.began, a.evicting = now, false
+	a.evicting = false
 	b.incomplete[a] = struct{}{}
 }
 
@@ -97,8 +116,55 @@ func (b *Budget) complete(a *arrival) {
 	b.mu.Unlock()
 }
 
-// buffer returns a buffer of at least n bytes and charges its capacity, waiting for memory if
-// necessary. It returns nil if the frame was evicted.
+// chunk charges and returns a chunk of size bytes, or returns nil if there is no room for it.
+func (b *Budget) chunk(a *arrival, size int) []byte {
+	n := int64(size)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	fits := b.used-b.large+n <= b.smallMax()-b.max/tinyShare
+	if a.large() {
+		fits = b.used+n <= b.max
+	}
+	chunks := b.chunksOf(a)
+	chunksMax := b.max / chunkShare
+	if a.declared > buffer.SizeMax {
+		chunksMax = b.max / oversizedChunkShare
+	}
+	if !fits || *chunks+n > chunksMax {
+		return nil
+	}
+	*chunks += n
+	a.chunked += n
+	b.add(a, n)
+	return b.allocate(size)
+}
+
+// chunksOf returns the counter of the chunks of a's kind.
+func (b *Budget) chunksOf(a *arrival) *int64 {
+	if a.large() {
+		return &b.largeChunks
+	}
+	return &b.smallChunks
+}
+
+// dropChunks releases all chunks of a frame and caches them for reuse.
+func (b *Budget) dropChunks(a *arrival, chunks [][]byte) {
+	if len(chunks) == 0 {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	*b.chunksOf(a) -= a.chunked
+	b.add(a, -a.chunked)
+	a.chunked = 0
+	for _, chunk := range chunks {
+		b.cache.Put(chunk, b.cacheMax())
+	}
+	b.grant()
+}
+
+// buffer returns a frame's whole buffer of at least n bytes and charges its capacity, waiting for
+// memory if necessary. It returns nil if the connection has closed.
 func (b *Budget) buffer(a *arrival, n int) []byte {
 	size := buffer.ClassSize(n)
 	if buf := b.reuse(a, size); buf != nil {
@@ -109,10 +175,40 @@ func (b *Budget) buffer(a *arrival, n int) []byte {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	return b.allocate(size)
+}
+
+// charged returns the whole buffer of a large frame. Its size bytes are already charged.
+func (b *Budget) charged(size int) []byte {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if size > buffer.SizeMax {
+		spare := b.spare
+		b.spare = nil
+		if len(spare) == size {
+			return spare
+		}
+	}
+	return b.allocate(size)
+}
+
+// cacheMax returns the room for cached buffers.
+func (b *Budget) cacheMax() int64 { return b.max - b.used - int64(len(b.spare)) }
+
+// uncharge releases n bytes for which no buffer was allocated.
+func (b *Budget) uncharge(a *arrival, n int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.add(a, -n)
+	b.grant()
+}
+
+// allocate returns a buffer of size bytes that are already charged.
+func (b *Budget) allocate(size int) []byte {
 	if buf := b.cache.Take(size); buf != nil {
 		return buf
 	}
-	b.cache.Shrink(b.max - b.used)
+	b.cache.Shrink(b.cacheMax())
 	return make([]byte, size)
 }
 
@@ -151,22 +247,17 @@ func (b *Budget) charge(a *arrival, n int64) bool {
 	w := &waiter{arr: a, size: a.declared, n: n, ready: make(chan bool, 1)}
 	a.waiting = true
 	b.waiters.add(w)
-	b.stuck += a.held
-	b.grant() // it may have been the last frame that was not waiting
+	b.grant() // it may be smaller than the frames that wait already
 	b.mu.Unlock()
 	if !<-w.ready {
 		return false
 	}
-	now := b.clock.Mono()
-	a.progress.Store(int64(now))
+	a.restart(b.clock.Mono()) // time spent waiting does not count against the client
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a.waiting = false
 	if a.large() {
 		b.waking = false
-	}
-	if n > chunkBytesMax {
-		a.began = now // time spent waiting does not make it late
 	}
 	b.grant()
 	return true
@@ -185,43 +276,45 @@ func (b *Budget) add(a *arrival, n int64) {
 // other.
 func (b *Budget) waiting() (small, large queue) { return b.waiters.split(smallFrameBytesMax) }
 
-// fitsNow reports whether n more bytes may be charged to a and no frame of its kind is waiting.
+// fitsNow reports whether a's whole buffer of n bytes fits, and no frame of its kind precedes it.
 func (b *Budget) fitsNow(a *arrival, n int64) bool {
 	before, large := b.waiting()
 	if a.large() {
 		before = large
 	}
-	return len(before) == 0 && b.fits(a, n)
+	return (len(before) == 0 || (a.tiny() && before[0].size > a.declared)) && b.fits(a, n)
 }
 
-// fits reports whether n more bytes may be charged to a. A frame's chunks do not count against the
-// buffer that replaces them. One frame of any size always fits into an empty budget.
+// fits reports whether a's whole buffer of n bytes may be charged. The frame's chunks do not count
+// against the buffer that replaces them. A frame of any size fits once the frames that have their
+// whole buffer are gone, although it may then exceed the budget.
 func (b *Budget) fits(a *arrival, n int64) bool {
-	if b.used == a.held {
-		return true
+	added := n - a.chunked
+	small := b.used - b.large
+	if !a.large() {
+		limit := b.smallMax()
+		if !a.tiny() {
+			limit -= b.max / tinyShare
+		}
+		return small+added <= limit || small == b.smallChunks
 	}
-	replaced := int64(0)
-	if n > chunkBytesMax {
-		replaced = a.held
+	inBudget := b.used+added <= b.max
+	if b.large == b.largeChunks {
+		return inBudget || small-b.smallChunks <= b.max/smallShare
 	}
-	if b.used-replaced+n > b.max {
-		return false
-	}
-	if large := b.max / largeShare; a.large() {
-		return n > large || b.large-replaced+n <= large
-	}
-	return b.used-b.large-replaced+n <= b.smallMax()
+	share := b.max / largeShare
+	return inBudget && (n > share || b.large+added <= share)
 }
 
-// smallMax returns the memory that small frames may hold together. It is the whole budget unless a
-// large frame is waiting. Otherwise a stream of small frames would take all freed memory and starve
-// the large frame.
+// smallMax returns the memory that small frames may hold together. It is all that large frames do not
+// hold, unless a large frame is waiting. Otherwise a stream of small frames would take all freed
+// memory and starve the large frame.
 func (b *Budget) smallMax() int64 {
-	_, large := b.waiting()
-	if len(large) == 0 || b.stuck == b.used { // no other frame would release memory
-		return b.max
+	taken := b.large
+	if _, large := b.waiting(); len(large) > 0 {
+		taken = max(taken, b.max/largeShare, b.largeChunks+large[0].n)
 	}
-	return max(b.max/smallShare, b.max-max(b.max/largeShare, large[0].n))
+	return max(b.max/smallShare, b.max-taken)
 }
 
 // TakeBack releases a frame's memory and caches it for reuse.
@@ -236,7 +329,7 @@ func (b *Budget) TakeBack(buf []byte) {
 	b.keep(buf)
 }
 
-// giveBack releases a buffer of an arrival and caches it for reuse.
+// giveBack releases the whole buffer of an incomplete frame and caches it for reuse.
 func (b *Budget) giveBack(a *arrival, buf []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -247,30 +340,32 @@ func (b *Budget) giveBack(a *arrival, buf []byte) {
 // keep caches buf. The cache may fill the unused budget, because one commit can release most frames
 // at once and the same number arrives next.
 func (b *Budget) keep(buf []byte) {
-	b.cache.Put(buf[:cap(buf)], b.max-b.used)
+	if _, large := b.waiting(); cap(buf) > buffer.SizeMax && len(large) > 0 {
+		b.spare = buf[:cap(buf)]
+	}
+	b.cache.Put(buf[:cap(buf)], b.cacheMax())
 	b.grant()
 }
 
-// grant gives memory to all small frames that fit, and then to the first large one.
+// grant gives memory to the first large frame, and then to all small frames that fit.
 //
 // A large frame calls grant for the next one when it runs, so that freeing memory for a thousand of them does
 // not flood the scheduler. Small frames must not wake each other: on a busy node, they arrive faster than
 // such a chain advances, and their queue would grow although memory is free.
 func (b *Budget) grant() {
-	small, large := b.waiting()
-	for len(small) > 0 && b.fits(small[0].arr, small[0].n) {
-		b.wake(small[0])
-		small, large = b.waiting()
-	}
-	if !b.waking && len(large) > 0 && b.fits(large[0].arr, large[0].n) {
+	if _, large := b.waiting(); !b.waking && len(large) > 0 && b.fits(large[0].arr, large[0].n) {
 		b.waking = true
 		b.wake(large[0])
+	}
+	small, _ := b.waiting()
+	for len(small) > 0 && b.fits(small[0].arr, small[0].n) {
+		b.wake(small[0])
+		small, _ = b.waiting()
 	}
 }
 
 // wake charges the memory that w waits for, and ends its wait.
 func (b *Budget) wake(w *waiter) {
-	b.stuck -= w.arr.held
 	b.add(w.arr, w.n)
 	b.waiters.remove(w)
 	w.ready <- true
@@ -283,7 +378,6 @@ func (b *Budget) abandon(a *arrival) {
 	for _, w := range b.waiters {
 		if w.arr == a {
 			b.waiters.remove(w)
-			b.stuck -= a.held
 			w.ready <- false
 			b.grant() // the next waiter may need less
 			return
@@ -304,6 +398,9 @@ func (b *Budget) trim() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.cache.Trim(now)
+	if _, large := b.waiting(); len(large) == 0 && !b.waking {
+		b.spare = nil
+	}
 }
 
 // own transfers the charge from an arrival to its completed frame.

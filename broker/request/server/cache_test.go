@@ -40,7 +40,7 @@ func TestJanitorTrims(t *testing.T) {
 // Frames that fill the budget and are released together are all reused.
 func TestWholeBudgetIsCached(t *testing.T) {
 	const size, count = 1 << 20, 16
-	b := NewBudget(manual.New(), count*size)
+	b := NewBudget(manual.New(), count*size+size/2) // with the reserve for tiny frames
 	var frames [][]byte
 	for range count {
 		frames = append(frames, b.buffer(&arrival{declared: size}, size))

@@ -3,8 +3,6 @@ package server
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
-	"io"
 	"runtime"
 	"strings"
 	"sync"
@@ -16,7 +14,6 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/preempt"
 	"github.com/moldau/moldau/internal/simhook/bound"
-	"github.com/moldau/moldau/internal/simhook/yield"
 	"github.com/moldau/moldau/net/transport"
 )
 
@@ -81,6 +78,7 @@ type Conn struct {
 	// overQuota is set if the connection is never served and closeOverQuota closes it.
 	overQuota bool
 	arr       arrival
+	claim     Claim
 	out       []byte // encoding buffer of the goroutine that writes
 
 	mu       sync.Mutex
@@ -120,15 +118,6 @@ func (c *Conn) Port() string {
 // reader goroutine must also select on it.
 func (c *Conn) Closed() <-chan struct{} { return c.closed }
 
-// Slot reserves the position of one response in the connection's response order.
-type Slot struct {
-	conn  *Conn
-	resp  response
-	done  bool
-	kind  int16
-	times times
-}
-
 // Overlap allows the connection's later requests to be read before earlier ones have responses, as
 // for Produce. It is meant for followers, whose fetches wait for a long time and yield to the next
 // fetch. Responses keep their order. These requests use a budget separate from that of clients,
@@ -141,57 +130,6 @@ func (c *Conn) budget() *Budget {
 		return c.srv.followers
 	}
 	return c.srv.budget
-}
-
-// Slot reserves the position of this request's response, which any goroutine may complete later. It
-// must be called on the reader goroutine, and only for Produce or on an overlapping connection.
-func (r *Request) Slot() *Slot {
-	c := r.Conn
-	s := &Slot{conn: c, resp: r.response(nil), kind: r.kind(), times: r.times}
-	s.times.worked = c.now()
-	c.mu.Lock()
-	c.ring = append(c.ring, s)
-	if !c.writing {
-		c.writing = true
-		if c.wake == nil { // a late Complete may still use the channel of an earlier writer
-			c.wake = make(chan struct{}, 1)
-		}
-		c.finished = make(chan struct{})
-		c.srv.wg.Add(1)
-		go c.writeLoop()
-		if c.ended { // the node was abandoned, so nothing else would wake the writer
-			c.wakeWriter()
-		}
-	}
-	c.mu.Unlock()
-	return s
-}
-
-// Complete supplies the response. A nil body sends no response (acks=0). Complete never blocks.
-func (s *Slot) Complete(body Body) { s.complete(body, false) }
-
-// Disconnect closes the connection instead of responding.
-func (s *Slot) Disconnect() { s.complete(nil, true) }
-
-func (s *Slot) complete(body Body, disconnect bool) {
-	yield.Point()
-	c := s.conn
-	s.times.completed = c.now()
-	c.mu.Lock()
-	s.resp.body, s.resp.disconnect, s.done = body, disconnect, true
-	head := len(c.ring) > 0 && c.ring[0].done
-	c.mu.Unlock()
-	if head {
-		c.wakeWriter()
-	}
-}
-
-// wakeWriter signals the writer goroutine without blocking.
-func (c *Conn) wakeWriter() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
 }
 
 // serve runs the reader goroutine.
@@ -242,6 +180,7 @@ func (c *Conn) readLoop() error {
 func (c *Conn) serveFrame(frame *buffer.Frame) error {
 	req := Request{Conn: c, Frame: frame}
 	defer req.Release()
+	defer c.claim.Hold(0)
 	if c.Raw != nil {
 		return c.serveRaw(frame.Bytes())
 	}
@@ -311,6 +250,7 @@ func (c *Conn) respond(req *Request, body Body) error {
 	t := &req.times
 	t.worked = c.now()
 	t.completed, t.taken = t.worked, t.worked
+	c.claim.send(t.worked)
 	waited, err := c.admit(1)
 	if err != nil {
 		if s, ok := body.(Streamed); ok {
@@ -390,141 +330,6 @@ func (c *Conn) trimOut() {
 	}
 }
 
-// writeLoop runs the writer goroutine. It sends all completed responses at the head of the ring in
-// one write.
-func (c *Conn) writeLoop() {
-	defer c.srv.wg.Done()
-	defer close(c.finished)
-	var batch []*Slot
-	for range c.wake {
-		c.mu.Lock()
-		n := 0
-		for n < len(c.ring) && c.ring[n].done {
-			n++
-		}
-		batch = append(batch[:0], c.ring[:n]...)
-		ended := c.ended || !c.writing
-		c.mu.Unlock()
-		if ended {
-			return
-		}
-		if n == 0 {
-			continue
-		}
-		err := c.writeBatch(batch)
-		c.mu.Lock()
-		left := copy(c.ring, c.ring[n:])
-		clear(c.ring[left:])
-		c.ring = c.ring[:left]
-		more := left > 0 && c.ring[0].done
-		c.failed = c.failed || err != nil
-		c.mu.Unlock()
-		c.drained.Broadcast()
-		clear(batch)
-		if err != nil {
-			c.Close()
-			return
-		}
-		if more {
-			c.wakeWriter()
-		}
-	}
-}
-
-func (c *Conn) writeBatch(batch []*Slot) error {
-	c.out = c.out[:0]
-	taken, from := c.now(), 0 // when the writer picked up batch[from:]
-	for i, s := range batch {
-		if d, ok := s.resp.body.(Deferred); ok {
-			if err := c.flush(); err != nil {
-				return err
-			}
-			c.sent(batch[from:i], taken)
-			if err := c.await(s, d); err != nil {
-				return err
-			}
-			taken, from = c.now(), i
-			s.times.completed = taken
-		}
-		if s.resp.disconnect {
-			return errDisconnect
-		}
-		if err := c.add(s.resp); err != nil {
-			return err
-		}
-	}
-	if err := c.flush(); err != nil {
-		return err
-	}
-	c.sent(batch[from:], taken)
-	return nil
-}
-
-// await replaces the body of a slot with the last response of d, and sends any earlier ones.
-func (c *Conn) await(s *Slot, d Deferred) error {
-	serial, _ := d.(Serial)
-	for {
-		body, ok := d.Await()
-		if !ok {
-			return errDisconnect
-		}
-		s.resp.body = body
-		if serial == nil || !serial.More() {
-			return nil
-		}
-		if err := c.add(s.resp); err != nil {
-			return err
-		}
-		if err := c.flush(); err != nil {
-			return err
-		}
-	}
-}
-
-// add encodes a response for the next flush, or sends it if it is streamed.
-func (c *Conn) add(r response) error {
-	switch body := r.body.(type) {
-	case nil:
-	case Streamed:
-		if err := c.flush(); err != nil {
-			body.Sent()
-			return err
-		}
-		n, err := sendStreamed(outgoing{c}, r, body, &c.srv.gatherBuffers)
-		c.countSent(uint64(n))
-		return err
-	default:
-		c.out = r.appendFrame(c.out)
-	}
-	return nil
-}
-
-// sent records the times of responses that were written together.
-func (c *Conn) sent(batch []*Slot, taken clock.Mono) {
-	if len(batch) == 0 {
-		return
-	}
-	end := c.now()
-	for _, s := range batch {
-		s.times.taken = taken
-		c.recordTimes(s.kind, &s.times, end)
-	}
-}
-
-// flush sends what the writer has encoded.
-func (c *Conn) flush() error {
-	if len(c.out) == 0 {
-		return nil
-	}
-	n, err := outgoing{c}.Write(c.out)
-	c.countSent(uint64(n))
-	c.out = c.out[:0]
-	c.trimOut()
-	return err
-}
-
-var errDisconnect = errors.New("connection closed instead of a response")
-
 // end stops the writer and drops the open slots. Completing them later has no effect.
 func (c *Conn) end() {
 	c.Close()
@@ -570,70 +375,6 @@ func (c *Conn) cancelWaits() bool {
 	c.drained.Broadcast()
 	return true
 }
-
-// evict closes the connection because other connections are waiting for its memory.
-func (c *Conn) evict(why error) {
-	c.mu.Lock()
-	c.evicted = why
-	c.mu.Unlock()
-	c.Close()
-}
-
-// errFrame reports an invalid frame length.
-type errFrame struct{ text string }
-
-func (e errFrame) Error() string { return e.text }
-
-// readFrame reads the next frame without its length field.
-func (c *Conn) readFrame() (*buffer.Frame, error) {
-	if err := c.renewIdle(); err != nil {
-		return nil, err
-	}
-	if err := c.fill(4); err != nil {
-		return nil, err
-	}
-	declared := int64(int32(binary.BigEndian.Uint32(c.in[c.inFrom:])))
-	if declared < 0 || declared > int64(c.srv.cfg.MaxFrameBytes) {
-		return nil, errFrame{fmt.Sprintf("frame length %d is not between 0 and socket.request.max.bytes=%d", declared, c.srv.cfg.MaxFrameBytes)}
-	}
-	c.inFrom += 4
-	frame, err := c.readBody(int(declared))
-	if err == nil {
-		c.srv.stats.bytesIn.Add(uint64(declared) + 4)
-	}
-	return frame, err
-}
-
-// fill reads until n bytes are buffered. n must not exceed readBufferBytes. It returns errRest if
-// the client pauses before it sends the first of them.
-func (c *Conn) fill(n int) error {
-	for len(c.in)-c.inFrom < n {
-		if c.readBuf == nil {
-			c.readBuf = make([]byte, readBufferBytes)
-		}
-		if c.inFrom > 0 || c.in == nil {
-			c.in = append(c.readBuf[:0], c.in[c.inFrom:]...)
-			c.inFrom = 0
-		}
-		k, paused, err := c.read(c.readBuf[len(c.in):])
-		c.in = c.readBuf[:len(c.in)+k]
-		if paused && len(c.in) == 0 && c.release() {
-			return errRest
-		}
-		if err != nil && len(c.in)-c.inFrom < n {
-			if err == io.EOF && len(c.in) > c.inFrom {
-				err = io.ErrUnexpectedEOF
-			}
-			return err
-		}
-	}
-	return nil
-}
-
-var (
-	errEvicted = errors.New("request evicted: the client stopped sending it while other requests waited for memory")
-	errUnread  = errors.New("response evicted: the client stopped reading it while other requests waited for memory")
-)
 
 // Caller returns the client as the ACLs see it.
 func (c *Conn) Caller() acl.Caller {

@@ -18,10 +18,11 @@
 //	socket ─ reader ─ Handler.Serve ─┬─ response ─────────────── socket
 //	                                 └─ Slot ─ ring ─ writer ──── socket
 //
-// Memory is charged to a Budget as bytes arrive, never according to a frame's length field. When
+// Memory is charged to a Budget as bytes arrive, and a length field alone gets none. When
 // the budget is exhausted, stalled frames are evicted and their connections closed, so that partial
 // requests cannot starve others. Followers have a small separate budget, so that replication never
 // waits for clients. The Handler releases the frame of a long-waiting request before it waits.
+// A response that holds records in memory has a Claim, and is evicted likewise if its client stalls.
 //
 // A connection on which no request has arrived for a few seconds rests. It keeps no buffers and only
 // one goroutine with a small stack.

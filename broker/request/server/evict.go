@@ -2,123 +2,100 @@ package server
 
 import (
 	"cmp"
-	"math"
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/moldau/moldau/clock"
 )
 
+var (
+	errStalled = errors.New("request evicted: the client stopped sending it while other requests waited for memory")
+	errSlow    = errors.New("request evicted: the client sent it too slowly while other requests waited for memory")
+	errUnread  = errors.New("response evicted: the client stopped reading it while other requests waited for memory")
+)
+
+// eviction is a frame whose connection must close, with the reason.
+type eviction struct {
+	frame *arrival
+	why   error
+}
+
 // sweep evicts up to evictionsMax frames while others wait for memory. The janitor calls it.
-// Stalled frames are evicted first. Next come frames that are incomplete after stalledAfter,
-// largest first and then oldest first, until the waiters with smaller frames can proceed. Thus
-// neither deadlocked large frames nor many slow senders can block smaller requests. If frames of
-// one size wait for each other, sweep frees half of the used memory.
+// It evicts abandoned frames. It evicts stalled and slow frames only if they hold so much memory
+// that they block the waiting frames. A frame that waits for memory is never evicted.
 func (b *Budget) sweep() {
-	now := b.clock.Mono()
-	for _, a := range b.victims(now) {
-		a.conn.evict(errEvicted)
+	for _, e := range b.victims(b.clock.Mono()) {
+		e.frame.conn.evict(e.why)
 	}
 }
 
 // victims chooses the frames that sweep evicts.
-func (b *Budget) victims(now clock.Mono) (victims []*arrival) {
+func (b *Budget) victims(now clock.Mono) []eviction {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.waiters) == 0 {
 		return nil
 	}
+	smallWaiters, largeWaiters := b.waiting()
+	largeMax := b.max / largeShare / 2
+	if len(largeWaiters) > 0 {
+		largeMax = min(largeMax, max(0, b.max/largeShare-largeWaiters[0].n))
+	}
+	small := b.choose(now, false, b.smallMax()/2)
+	large := b.choose(now, true, largeMax)
 	// Evicting large frames frees nothing in the share of small ones. A steady supply of large frames
-	// would therefore protect the slow senders that fill this share.
-	if b.smallShareFull() {
-		victims = b.choose(now, pool{declaredMax: smallFrameBytesMax, used: b.used - b.large}, evictionsMax)
+	// must therefore not protect the senders that fill this share.
+	victims := slices.Concat(large, small)
+	if len(smallWaiters) > 0 {
+		victims = slices.Concat(small, large)
 	}
-	return append(victims, b.choose(now, pool{declaredMax: math.MaxInt64, used: b.used}, evictionsMax-len(victims))...)
-}
-
-// pool describes the frames up to a declared size, and the memory that they hold.
-type pool struct{ declaredMax, used int64 }
-
-// smallShareFull reports whether a small frame waits because small frames must leave room for a large one.
-func (b *Budget) smallShareFull() bool {
-	small, _ := b.waiting()
-	share := b.smallMax()
-	return len(small) > 0 && share < b.max && b.used-b.large+small[0].n > share
-}
-
-// choose marks up to limit frames of a pool for eviction, and returns them.
-func (b *Budget) choose(now clock.Mono, from pool, limit int) (victims []*arrival) {
-	var late []*arrival
-	for a := range b.incomplete { //det:ok sorted below
-		switch {
-		case a.evicting || a.declared > from.declaredMax:
-		case !a.waiting && now.Sub(clock.Mono(a.progress.Load())) >= stalledAfter:
-			victims = append(victims, a)
-		case now.Sub(a.began) >= stalledAfter:
-			late = append(late, a)
-		}
-	}
-	slices.SortFunc(victims, largestFirst)
-	if len(victims) == 0 {
-		victims = b.preempt(late, b.deadlock(now, late, from.used))
-	}
-	victims = victims[:min(len(victims), limit)]
-	for _, a := range victims {
-		a.evicting = true
+	victims = victims[:min(len(victims), evictionsMax)]
+	for _, e := range victims {
+		e.frame.evicting = true
 	}
 	b.evicted += uint64(len(victims))
 	return victims
 }
 
-// largestFirst orders frames by declared size, largest first, and then by age, oldest first.
-func largestFirst(a, c *arrival) int {
-	return cmp.Or(cmp.Compare(c.declared, a.declared), cmp.Compare(a.began, c.began))
+// lateFrame is a frame that is stalled or slow.
+type lateFrame struct {
+	*arrival
+	silent time.Duration // since its last bytes arrived
 }
 
-// preempt chooses late frames that hold least bytes, or more if smaller frames wait for more.
-func (b *Budget) preempt(late []*arrival, least int64) (victims []*arrival) {
-	slices.SortFunc(late, largestFirst)
-	freed := int64(0)
-	for _, a := range late {
-		if freed >= max(least, b.wantedBelow(a.declared)) {
-			break
-		}
-		if a.held > 0 {
-			freed += a.held
-			victims = append(victims, a)
+// choose returns the abandoned frames of one kind, and the late frames whose whole buffers exceed
+// lateBytesMax together. The frames that have been silent longest are first.
+func (b *Budget) choose(now clock.Mono, large bool, lateBytesMax int64) (victims []eviction) {
+	var late []lateFrame
+	for a := range b.incomplete { //det:ok sorted below
+		if a.large() == large && !a.evicting && !a.waiting && now.Sub(clock.Mono(a.paced.Load())) >= stalledAfter {
+			late = append(late, lateFrame{a, now.Sub(clock.Mono(a.progress.Load()))})
 		}
 	}
+	slices.SortFunc(late, func(a, c lateFrame) int {
+		return cmp.Or(cmp.Compare(a.silent, c.silent), cmp.Compare(c.conn.id, a.conn.id))
+	})
+	lateBytes := int64(0)
+	for _, a := range late {
+		whole := a.held - a.chunked
+		lateBytes += whole
+		blocks := whole > 0 && lateBytes > lateBytesMax
+		switch {
+		case a.silent >= abandonedAfter, blocks && a.silent >= stalledAfter:
+			victims = append(victims, eviction{a.arrival, errStalled})
+		case blocks:
+			victims = append(victims, eviction{a.arrival, errSlow})
+		}
+	}
+	slices.Reverse(victims)
 	return victims
 }
 
-// deadlock returns the number of bytes to free because incomplete frames wait for each other. That
-// is the case if they hold at least half of the used memory, or all memory of large frames, and one
-// of them has waited too long. Memory held by requests that are being served does not cause a
-// deadlock.
-func (b *Budget) deadlock(now clock.Mono, late []*arrival, used int64) int64 {
-	held, large, waited, largeWaited := int64(0), int64(0), false, false
-	for _, a := range late {
-		waits := a.waiting && now.Sub(a.began) >= starvedAfter
-		held, waited = held+a.held, waited || waits
-		if a.large() {
-			large, largeWaited = large+a.held, largeWaited || waits
-		}
-	}
-	switch {
-	case waited && held >= used/2:
-		return used / 2
-	case largeWaited && large == b.large && 3*large >= b.max/largeShare: // otherwise one more fits
-		return large / 2
-	}
-	return 0
-}
-
-// wantedBelow returns the bytes requested by waiters whose frames are smaller than declared.
-func (b *Budget) wantedBelow(declared int64) (n int64) {
-	for _, w := range b.waiters {
-		if w.size >= declared {
-			break
-		}
-		n += w.n
-	}
-	return n
+// evict closes the connection because other connections are waiting for its memory.
+func (c *Conn) evict(why error) {
+	c.mu.Lock()
+	c.evicted = why
+	c.mu.Unlock()
+	c.Close()
 }

@@ -3,7 +3,6 @@ package server
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/moldau/moldau/clock/manual"
 )
@@ -24,17 +23,19 @@ func TestLargeFramesDoNotProtectSlowSenders(t *testing.T) {
 			b := NewBudget(clk, 16<<20)
 			slow := crowd(t, b, 12, 1<<20, 1<<20)
 			large := crowd(t, b, 4*evictionsMax, 90<<20, 64<<10)
-			clk.Advance(time.Millisecond) // of equal frames, the oldest are evicted first
 			good := &arrival{conn: &Conn{}, declared: c.declared}
 			b.begin(good)
 			waiters := append(slices.Clone(large[:c.largeWaiting]), good)
 			got := more(b, waiters, 64<<10)
-			clk.Advance(starvedAfter)
+			clk.Advance(stalledAfter)
 			for _, a := range slow {
 				a.progress.Store(int64(clk.Mono()))
 			}
 
-			victims := b.victims(clk.Mono())
+			var victims []*arrival
+			for _, e := range b.victims(clk.Mono()) {
+				victims = append(victims, e.frame)
+			}
 			if !slices.ContainsFunc(victims, func(a *arrival) bool { return slices.Contains(slow, a) }) {
 				t.Errorf("none of the %d evicted frames is a slow sender", len(victims))
 			}
@@ -47,4 +48,26 @@ func TestLargeFramesDoNotProtectSlowSenders(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A busy client can pause in the middle of a request. That does not matter while other requests can pass it.
+func TestShortPauseIsTolerated(t *testing.T) {
+	clk := manual.New()
+	b := NewBudget(clk, 16<<20)
+	senders := crowd(t, b, 15, 1<<20, 1<<20)
+	for _, a := range senders[2:] {
+		b.complete(a)
+	}
+	next := &arrival{conn: &Conn{}, declared: 1 << 20}
+	got := more(b, []*arrival{next}, 1<<20)
+	clk.Advance(abandonedAfter - 1)
+	if victims := b.victims(clk.Mono()); len(victims) > 0 {
+		t.Errorf("%d frames were evicted during a pause", len(victims))
+	}
+	clk.Advance(1)
+	if victims := b.victims(clk.Mono()); len(victims) != 2 {
+		t.Errorf("%d of 2 abandoned frames were evicted", len(victims))
+	}
+	b.abandon(next)
+	<-got
 }

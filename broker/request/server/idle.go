@@ -66,14 +66,31 @@ func (o outgoing) renew() error {
 	return nil
 }
 
+// step returns the most that is written with one call.
+func (o outgoing) step() int {
+	if o.c.claim.bytes.Load() > 0 {
+		return claimedWriteBytes
+	}
+	return idleBytesMax
+}
+
+// progressed records that the client has read a part of a response.
+func (o outgoing) progressed() {
+	if o.c.claim.bytes.Load() > 0 {
+		o.c.claim.progress.Store(int64(o.c.now()))
+	}
+}
+
 // Write writes all of p or fails.
 func (o outgoing) Write(p []byte) (done int, err error) {
+	step := o.step()
 	for done < len(p) && err == nil {
 		if err = o.renew(); err == nil {
 			n := 0
-			n, err = o.c.tc.Write(p[done:min(len(p), done+idleBytesMax)])
+			n, err = o.c.tc.Write(p[done:min(len(p), done+step)])
 			done += n
 		}
+		o.progressed()
 		if done < len(p) {
 			o.c.srv.turns.taken(o.c)
 		}
@@ -88,12 +105,14 @@ func (o outgoing) SendFile(f vfs.File, off, n int64) (done int64, err error) {
 	if o.c.gone.Load() {
 		return 0, transport.ErrClosed
 	}
+	step := int64(o.step())
 	for done < n && err == nil {
 		if err = o.renew(); err == nil {
 			k := int64(0)
-			k, err = o.c.tc.SendFile(f, off+done, min(n-done, idleBytesMax))
+			k, err = o.c.tc.SendFile(f, off+done, min(n-done, step))
 			done += k
 		}
+		o.progressed()
 	}
 	return done, err
 }

@@ -148,6 +148,7 @@ func (s *Server) leave(c *Conn) {
 
 func (s *Server) admit(l *Listener, tc transport.Conn) {
 	c := &Conn{Listener: l, Host: HostOf(tc.RemoteAddr()), Principal: acl.Anonymous, Trusted: s.cfg.Trusted != "" && l.Name == s.cfg.Trusted, srv: s, tc: tc, closed: make(chan struct{})}
+	c.claim.conn = c
 	c.Unproven = s.cfg.Unproven != nil && s.cfg.Unproven(l.Name)
 	c.drained.L = &c.mu
 	c.used.Store(int64(s.cfg.Clock.Mono()))

@@ -10,7 +10,7 @@ import (
 // Among frames that wait for memory, the one with the smallest declared size is first.
 func TestSmallerFramesComeFirst(t *testing.T) {
 	b := NewBudget(manual.New(), 16<<20)
-	fill := crowd(t, b, 2, 1<<20, 8<<20)
+	fill := crowd(t, b, 1, 1<<20, 16<<20)
 	waiting := func(declared int64, waiters int) <-chan bool {
 		granted := make(chan bool, 1)
 		go func() { granted <- b.charge(&arrival{conn: &Conn{}, declared: declared}, 1<<10) }()
@@ -32,7 +32,7 @@ func TestSmallerFramesComeFirst(t *testing.T) {
 		t.Errorf("a frame of %d bytes comes first", first)
 	}
 	for _, a := range fill {
-		a.conn.giveBack(a, make([]byte, 8<<20))
+		b.giveBack(a, make([]byte, 16<<20))
 	}
 	if !<-small || !<-large {
 		t.Error("a frame got no memory")

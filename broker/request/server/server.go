@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -50,6 +51,9 @@ type Config struct {
 	Clock  clock.Clock
 	Events event.Sink
 	Budget *Budget
+	// RecordBytes is the memory for the records that responses hold until they are sent; see Claim.
+	// Zero selects RecordBytesDefault.
+	RecordBytes int64
 	// MaxFrameBytes is socket.request.max.bytes.
 	MaxFrameBytes int
 	// Limits, if not nil, returns the limits for a listener and a client address. It is called for
@@ -81,10 +85,11 @@ type Server struct {
 	// be a follower.
 	followers  *Budget
 	turns      *turns
+	claims     *claims
 	stats      counters
 	rejections rejections
-	// gatherBuffers holds the free buffers of sendStreamed.
-	gatherBuffers sync.Pool
+	// gatherBuffers holds the buffers of sendStreamed.
+	gatherBuffers gatherPool
 	// blockedAt is the clock.Mono of the last AcceptBlocked event.
 	blockedAt atomic.Int64
 	// drainDeadline is the clock.Mono at which draining connections are closed, or 0 if none is
@@ -126,6 +131,8 @@ func New(cfg Config) *Server {
 		cfg: cfg, keys: newKeyTable(), budget: cfg.Budget, followers: NewBudget(cfg.Clock, followerBytes), turns: newTurns(cfg.Clock, cfg.Turns),
 		conns: map[uint64]*Conn{}, hosts: map[string]int{}, stop: make(chan struct{}),
 	}
+	s.claims = newClaims(cmp.Or(cfg.RecordBytes, RecordBytesDefault))
+	s.gatherBuffers.lentMax = s.claims.max / gatherShare / gatherBytesMax
 	s.wg.Add(1)
 	go s.janitor()
 	s.removeOnEnd = cfg.Life.OnEnd(s.abandon)
@@ -135,14 +142,23 @@ func New(cfg Config) *Server {
 func (s *Server) janitor() {
 	defer s.wg.Done()
 	reported := s.cfg.Clock.Mono()
+	previous, paused := reported, false
 	for every := janitorEvery; s.cfg.Clock.Sleep(every, s.stop); {
-		for _, b := range []*Budget{s.budget, s.followers} {
-			b.sweep()
-			b.trim()
+		woken := s.cfg.Clock.Mono()
+		// After a pause of the whole process, the connections get one round to make progress.
+		paused = !paused && woken.Sub(previous) >= stalledAfter
+		if !paused {
+			s.budget.sweep()
+			s.followers.sweep()
+			s.turns.sweep()
+			s.claims.sweep(woken)
 		}
-		s.turns.sweep()
-		s.closeDraining(s.cfg.Clock.Mono())
-		if every = janitorEvery; s.budget.contended() || s.followers.contended() || s.turns.contended() {
+		previous = woken
+		s.budget.trim()
+		s.followers.trim()
+		s.closeDraining(woken)
+		every = janitorEvery
+		if s.budget.contended() || s.followers.contended() || s.turns.contended() || s.claims.contended() {
 			every = contendedEvery
 		}
 		if now := s.cfg.Clock.Mono(); now.Sub(reported) >= janitorEvery {

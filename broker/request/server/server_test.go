@@ -288,7 +288,7 @@ func TestSmallFramesLeaveRoomForALargeOne(t *testing.T) {
 			small, large := b.waiting()
 			return len([]queue{small, large}[kind])
 		}
-		const held = 16
+		const held = 15
 		for range held {
 			ask(1 << 20)()
 		}
@@ -377,57 +377,60 @@ func TestPoolYieldsToUse(t *testing.T) {
 	b.TakeBack(second)
 }
 
-// Deadlocked large frames and many slow senders are evicted for a smaller request.
-func TestBudgetMakesRoomForSmallerFrames(t *testing.T) {
-	for name, declared := range map[string]int64{"giants": 90 << 20, "tricklers": 2 << 20} {
+// Slow senders are evicted only as far as they hold more than half of the memory for their kind.
+func TestBudgetEvictsSlowSenders(t *testing.T) {
+	for name, c := range map[string]struct {
+		declared             int64
+		count, slow, evicted int
+	}{
+		"all large frames are slow":  {3 << 20, 8, 8, 4},
+		"some large frames are slow": {3 << 20, 8, 4, 0},
+		"all small frames are slow":  {1 << 20, 15, 15, 7},
+		"some small frames are slow": {1 << 20, 15, 8, 0},
+	} {
 		t.Run(name, func(t *testing.T) {
 			clk := manual.New()
 			b := NewBudget(clk, 16<<20)
-			var attackers []*Conn
-			for range 8 {
-				c := &Conn{srv: &Server{budget: b, followers: b}, tc: closeOnly{make(chan struct{})}, closed: make(chan struct{})}
-				c.drained.L = &c.mu
-				c.arr.conn, c.arr.declared = c, declared
-				b.begin(&c.arr)
-				attackers = append(attackers, c)
-				if b.buffer(&c.arr, 1<<20) == nil {
-					t.Fatal("no memory")
-				}
-				if declared <= smallFrameBytesMax && b.buffer(&c.arr, 1<<20) == nil {
-					t.Fatal("no memory")
-				}
-			}
-			done := make(chan []byte)
-			good := &arrival{conn: &Conn{}, declared: 1 << 20}
-			if declared > smallFrameBytesMax {
-				good.declared = 3 << 20
-			}
-			go func() { done <- b.buffer(good, 1<<20) }()
-			for waits := false; !waits; {
-				b.mu.Lock()
-				waits = len(b.waiters) == 1
-				b.mu.Unlock()
-			}
+			senders := crowd(t, b, c.count, c.declared, 1<<20)
+			good := &arrival{conn: &Conn{}, declared: c.declared}
+			got := more(b, []*arrival{good}, 1<<20)
 			clk.Advance(stalledAfter)
-			for _, c := range attackers { // one more byte, so that no frame stalls
-				c.arr.progress.Store(int64(clk.Mono()))
-			}
-			b.sweep()
-			evicted := 0
-			for _, c := range attackers {
-				if c.gone.Load() {
-					evicted++
-					b.giveBack(&c.arr, make([]byte, 1<<20))
+			for i, a := range senders {
+				a.received(1, clk.Mono())
+				if i >= c.slow {
+					a.received(chunkBytesMax, clk.Mono())
 				}
 			}
-			if evicted != 1 {
-				t.Fatalf("%d attackers were evicted for one request", evicted)
+			victims := b.victims(clk.Mono())
+			if len(victims) != c.evicted {
+				t.Errorf("%d senders were evicted, want %d", len(victims), c.evicted)
 			}
-			if buf := <-done; len(buf) != 1<<20 {
-				t.Fatalf("the smaller request got %d bytes", len(buf))
+			for _, e := range victims {
+				if e.why != errSlow {
+					t.Errorf("evicted with the reason %q", e.why)
+				}
+			}
+			b.giveBack(senders[0], make([]byte, 1<<20))
+			if <-got == nil {
+				t.Error("the waiting request got no memory")
 			}
 		})
 	}
+}
+
+// A tiny frame does not wait while larger frames hold all memory that they can get.
+func TestTinyFramesHaveAReserve(t *testing.T) {
+	b := NewBudget(manual.New(), 16<<20)
+	crowd(t, b, 63, 256<<10, 256<<10)
+	next := &arrival{conn: &Conn{}, declared: 256 << 10}
+	got := more(b, []*arrival{next}, 256<<10)
+	tiny := writer(99)
+	tiny.gone.Store(true) // it fails instead of waiting
+	if b.buffer(&arrival{conn: tiny, declared: 100}, 100) == nil {
+		t.Error("the tiny frame had to wait")
+	}
+	b.abandon(next)
+	<-got
 }
 
 // crowd registers count frames that each hold the given number of bytes.
@@ -466,50 +469,10 @@ func more(b *Budget, all []*arrival, bytes int) <-chan *arrival {
 	return got
 }
 
-// Frames of one size that fill the share for large frames and all wait for more are evicted, a
-// limited number per round.
-func TestBudgetThinsOutADeadlock(t *testing.T) {
-	clk := manual.New()
-	b := NewBudget(clk, 16<<20)
-	all := crowd(t, b, 7, 90<<20, 1<<20) // the eighth MiB of the share is free, but is not enough
-	all = append(all, crowd(t, b, 15, 90<<20, 64<<10)...)
-	all = append(all, crowd(t, b, 1, 90<<20, 16<<10)...)
-	got := more(b, all, 64<<10)
-	clk.Advance(starvedAfter)
-	b.sweep()
-	ended := map[*arrival]bool{}
-	for _, a := range all {
-		if a.conn.gone.Load() {
-			ended[a] = true
-			b.mu.Lock()
-			b.large -= a.held
-			a.held = 0
-			b.mu.Unlock()
-		}
-	}
-	if len(ended) == 0 || len(ended) > evictionsMax {
-		t.Fatalf("%d of %d frames that wait for each other were evicted", len(ended), len(all))
-	}
-	for range ended {
-		if a := <-got; a != nil {
-			t.Fatal("memory was given before any was free")
-		}
-	}
-	b.mu.Lock()
-	b.used, b.large = 0, 0
-	b.grant()
-	b.mu.Unlock()
-	for range len(all) - len(ended) {
-		if <-got == nil {
-			t.Fatal("a frame that was not evicted got nothing")
-		}
-	}
-}
-
 // A frame whose connection closed during the read does not wait for more memory.
 func TestClosedConnectionWaitsForNoMemory(t *testing.T) {
 	b := NewBudget(manual.New(), 1<<20)
-	a := crowd(t, b, 2, 1<<20, 512<<10)[0]
+	a := crowd(t, b, 1, 1<<20, 1<<20)[0]
 	a.conn.Close()
 	if b.buffer(a, 64<<10) != nil {
 		t.Fatal("memory where none is free")
@@ -519,7 +482,7 @@ func TestClosedConnectionWaitsForNoMemory(t *testing.T) {
 // Freeing memory for many large frames wakes one, which wakes the next.
 func TestBudgetWakesOneAfterTheOther(t *testing.T) {
 	b := NewBudget(manual.New(), 16<<20)
-	fill := crowd(t, b, 2, 1<<20, 8<<20)
+	fill := crowd(t, b, 2, 1<<20, 7<<20)
 	b.mu.Lock()
 	for range 3 {
 		w := &waiter{arr: &arrival{declared: 90 << 20}, size: 90 << 20, n: 1 << 10, ready: make(chan bool, 1)}
@@ -528,7 +491,7 @@ func TestBudgetWakesOneAfterTheOther(t *testing.T) {
 	waiters := slices.Clone(b.waiters)
 	b.mu.Unlock()
 	for _, a := range fill { // both free memory
-		a.conn.giveBack(a, make([]byte, 8<<20))
+		b.giveBack(a, make([]byte, 7<<20))
 	}
 	if len(waiters[0].ready) != 1 || len(waiters[1].ready) != 0 {
 		t.Fatal("want the first waiter awake, and no other")
@@ -549,7 +512,7 @@ func TestBudgetWakesSmallFramesTogether(t *testing.T) {
 	for _, declared := range []int64{1, 100, 1 << 10, 90 << 20} {
 		b.waiters.add(&waiter{arr: &arrival{declared: declared}, size: declared, n: 1 << 10, ready: make(chan bool, 1)})
 	}
-	fill.conn.giveBack(fill, make([]byte, 16<<20))
+	b.giveBack(fill, make([]byte, 16<<20))
 	if len(b.waiters) > 0 {
 		t.Fatalf("%d frames wait although the budget is free", len(b.waiters))
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/simhook/bound"
@@ -16,8 +17,11 @@ const (
 	// written together with adjacent chunks.
 	sendFileBytesMin = 32 << 10
 	// gatherBytesMax is the most that is gathered into one write. A client that does not read its
-	// response holds that much memory.
+	// response holds that much memory. Such buffers are therefore limited to 1/gatherShare of
+	// Config.RecordBytes, and further responses get gatherBytesMin.
 	gatherBytesMax = 128 << 10
+	gatherBytesMin = 16 << 10
+	gatherShare    = 2
 )
 
 // sender is the part of transport.Conn that sendStreamed uses.
@@ -26,18 +30,43 @@ type sender interface {
 	SendFile(f vfs.File, off, n int64) (int64, error)
 }
 
+// gatherPool lends up to lentMax buffers of gatherBytesMax.
+type gatherPool struct {
+	lentMax int64
+	lent    atomic.Int64
+	free    sync.Pool // of *[gatherBytesMax]byte
+}
+
+// borrow returns a buffer, or nil if too many are lent.
+func (p *gatherPool) borrow() *[gatherBytesMax]byte {
+	if p.lent.Add(1) > p.lentMax {
+		p.lent.Add(-1)
+		return nil
+	}
+	if buf, ok := p.free.Get().(*[gatherBytesMax]byte); ok {
+		return buf
+	}
+	return new([gatherBytesMax]byte)
+}
+
+func (p *gatherPool) giveBack(buf *[gatherBytesMax]byte) {
+	p.free.Put(buf)
+	p.lent.Add(-1)
+}
+
 // gatherer collects the chunks of a response into few writes. It writes only to make room for more
 // bytes, so the end of the response stays in the buffer until the last flush.
 type gatherer struct {
-	to   sender
-	pool *sync.Pool // of *[gatherBytesMax]byte
-	buf  *[gatherBytesMax]byte
-	used int
+	to       sender
+	pool     *gatherPool
+	borrowed *[gatherBytesMax]byte // nil unless buf is from the pool
+	buf      []byte
+	used     int
 }
 
 // sendStreamed writes a streamed response and returns its size. It sends large ranges of real files
 // with SendFile and gathers everything else in a buffer from pool.
-func sendStreamed(to sender, a response, s Streamed, pool *sync.Pool) (sent int64, err error) {
+func sendStreamed(to sender, a response, s Streamed, pool *gatherPool) (sent int64, err error) {
 	defer s.Sent()
 	g := gatherer{to: to, pool: pool}
 	defer g.release()
@@ -140,25 +169,27 @@ func (g *gatherer) addFile(c Chunk, last bool, unread func(at int64, err error))
 
 // reserve returns the next 1 to n bytes of the buffer, which the caller must fill.
 func (g *gatherer) reserve(n int64) ([]byte, error) {
-	if g.used == gatherBytes() {
+	if g.used == len(g.buf) {
 		if err := g.flush(); err != nil {
 			return nil, err
 		}
 	}
 	if g.buf == nil {
-		g.buf, _ = g.pool.Get().(*[gatherBytesMax]byte)
-	}
-	if g.buf == nil {
-		g.buf = new([gatherBytesMax]byte)
+		g.borrowed = g.pool.borrow()
+		if g.borrowed != nil {
+			g.buf = g.borrowed[:gatherBytes()]
+		} else {
+			g.buf = make([]byte, gatherBytesMin)
+		}
 	}
 	from := g.used
-	g.used += int(min(n, int64(gatherBytes()-from)))
+	g.used += int(min(n, int64(len(g.buf)-from)))
 	return g.buf[from:g.used], nil
 }
 
-// flush writes the gathered bytes and releases the buffer.
+// flush writes the gathered bytes and releases a borrowed buffer.
 func (g *gatherer) flush() error {
-	if g.buf == nil {
+	if g.used == 0 {
 		return nil
 	}
 	defer g.release()
@@ -167,8 +198,9 @@ func (g *gatherer) flush() error {
 }
 
 func (g *gatherer) release() {
-	if g.buf != nil {
-		g.pool.Put(g.buf)
-		g.buf, g.used = nil, 0
+	g.used = 0
+	if g.borrowed != nil {
+		g.pool.giveBack(g.borrowed)
+		g.borrowed, g.buf = nil, nil
 	}
 }

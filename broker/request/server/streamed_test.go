@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
 
 	"github.com/moldau/moldau/disk/memfs"
@@ -61,7 +60,7 @@ func checkAborts(t *testing.T, records Chunk) {
 	for _, end := range []parts{nil, {{}}, {{Bytes: []byte{0}}}} {
 		tc := &recordingConn{}
 		body := cut{append(parts{{Bytes: make([]byte, 10)}, records}, end...)}
-		if _, err := sendStreamed(tc, response{}, body, new(sync.Pool)); err == nil {
+		if _, err := sendStreamed(tc, response{}, body, &gatherPool{lentMax: 1}); err == nil {
 			t.Error("the response was sent")
 		}
 		size := int64(8) // the header
@@ -101,7 +100,7 @@ func TestLargeRangesGoBySendFile(t *testing.T) {
 		{Bytes: make([]byte, 10)}, {File: f, Off: 5, N: 1000}, {Bytes: make([]byte, 20)}, {File: f, Off: 2000, N: 2000},
 		{File: f, Off: 4096, N: 100 << 10}, {Bytes: make([]byte, 30)},
 	}
-	if _, err := sendStreamed(tc, response{}, body, new(sync.Pool)); err != nil {
+	if _, err := sendStreamed(tc, response{}, body, &gatherPool{lentMax: 1}); err != nil {
 		t.Fatal(err)
 	}
 	const header = 8
@@ -122,7 +121,7 @@ func TestRangesInMemoryAreGathered(t *testing.T) {
 	body := parts{{Bytes: data[:10]}, {File: f, Off: 5, N: n - 20}, {Bytes: data[50:70]}, {File: f, Off: n, N: n + 1000}, {Bytes: data[:30]}}
 	want := slices.Concat(data[:10], data[5:n-15], data[50:70], data[n:2*n+1000], data[:30])
 	tc := &recordingConn{}
-	sent, err := sendStreamed(tc, response{}, body, new(sync.Pool))
+	sent, err := sendStreamed(tc, response{}, body, &gatherPool{lentMax: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,5 +131,20 @@ func TestRangesInMemoryAreGathered(t *testing.T) {
 	full := fmt.Sprintf("write %d", n)
 	if calls := []string{full, full, "write 1048"}; !slices.Equal(tc.calls, calls) {
 		t.Errorf("%q, want %q", tc.calls, calls)
+	}
+}
+
+// While stalled clients hold all buffers of the pool, a response is sent in smaller writes.
+func TestGatheringWithoutAPooledBuffer(t *testing.T) {
+	data := make([]byte, 2*gatherBytesMin)
+	_, _ = rand.NewChaCha8([32]byte{1}).Read(data) // never fails
+	pool, tc := &gatherPool{lentMax: 1}, &recordingConn{}
+	pool.borrow()
+	if _, err := sendStreamed(tc, response{}, parts{{Bytes: data}}, pool); err != nil {
+		t.Fatal(err)
+	}
+	small := fmt.Sprintf("write %d", gatherBytesMin)
+	if want := []string{small, small, "write 8"}; !slices.Equal(tc.calls, want) || !bytes.Equal(tc.wrote[8:], data) {
+		t.Errorf("%q, want %q with the response", tc.calls, want)
 	}
 }

@@ -1,7 +1,8 @@
-// Package responsemem holds and limits the records that fetch responses send from memory.
+// Package responsemem reuses the buffers of the records that fetch responses send from memory.
 package responsemem
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 
@@ -13,22 +14,30 @@ import (
 const (
 	// pooledMin is the smallest buffer that is reused. Smaller buffers are allocated exactly.
 	pooledMin = 2 << 10
-	// keptMax is the total size of the idle buffers.
-	keptMax = 32 << 20
-	// lentMax is the memory for records that have not been sent yet. A read takes at most readMax
-	// bytes of it, and readMin while it is used up.
-	lentMax = 64 << 20
-	readMax = 8 << 20
-	readMin = 64 << 10
+	// sizeDefault is the size of a pool until SetSize is called.
+	sizeDefault = 128 << 20
+	// The idle buffers may use 1/keptShare of the size.
+	keptShare = 4
+	// Limit allows a read at most readMax bytes, and only readMin while 1/lentShare of the size is lent.
+	lentShare = 2
+	readMax   = 8 << 20
+	readMin   = 64 << 10
 )
 
 // Pool reuses buffers. The zero value is ready for concurrent use.
 type Pool struct {
+	size int64
 	lent atomic.Int64 // bytes in the results of Borrow
 
 	mu   sync.Mutex
 	kept buffer.Kept
 }
+
+// SetSize adapts the pool to the node's memory for responses. It must precede all other calls. Zero
+// selects the default.
+func (p *Pool) SetSize(bytes int64) { p.size = bytes }
+
+func (p *Pool) part(share int64) int64 { return cmp.Or(p.size, sizeDefault) / share }
 
 // Borrow returns an empty slice with room for n bytes of a response. The caller must pass it to Return.
 func (p *Pool) Borrow(n int) []byte {
@@ -45,7 +54,7 @@ func (p *Pool) Return(b []byte) {
 
 // Limit reduces the size limit of a read to the available memory.
 func (p *Pool) Limit(bytes int) int {
-	return min(bytes, readMax, max(lentMax-int(p.lent.Load()), readMin))
+	return min(bytes, readMax, int(max(p.part(lentShare)-p.lent.Load(), readMin)))
 }
 
 // Take is like Borrow, for memory that another budget limits. The caller must pass the slice to Put.
@@ -73,7 +82,7 @@ func (p *Pool) Put(b []byte) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.kept.Put(b, keptMax)
+	p.kept.Put(b, p.part(keptShare))
 }
 
 // Trim frees the buffers that were not used since the last call, at most once in buffer.TrimEvery.

@@ -17,14 +17,8 @@ func (k *Keys) Borrow(n int) []byte { return k.buffers.Borrow(n)[:n] }
 // Return takes back a result of Borrow.
 func (k *Keys) Return(b []byte) { k.buffers.Return(b) }
 
-// ResponseBytes reduces the size limit of a fetch response to the memory that is available for
-// decrypted records.
-func (k *Keys) ResponseBytes(limit int) int {
-	if !k.InUse() {
-		return limit
-	}
-	return k.buffers.Limit(limit)
-}
+// SetBufferBytes adapts the cache of buffers to the node's memory for responses. It must precede their use.
+func (k *Keys) SetBufferBytes(bytes int64) { k.buffers.SetSize(bytes) }
 
 // SealSlice returns the sealed form of one complete batch. On success it takes ownership of plain
 // and releases it together with the result, so that the request memory budget limits both.

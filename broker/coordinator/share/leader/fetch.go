@@ -30,6 +30,15 @@ type Fetch struct {
 	Allowed func(topic string) bool
 	// Gone is closed when the connection closes.
 	Gone <-chan struct{}
+	// Memory is charged for the records of the results.
+	Memory Memory
+}
+
+// Memory is the memory for the records of one response. server.Claim implements and documents it.
+type Memory interface {
+	Allowance() int
+	Hold(bytes int) bool
+	Await(bytes int) bool
 }
 
 // Fetched is the result of a Fetch for one partition.
@@ -62,6 +71,8 @@ type fetch struct {
 	// watches holds the messages to the shards in the current round.
 	watches []*shard.Fetch
 	wait    *shard.FetchWait
+	held    int  // the memory of the acquired records
+	needed  int  // the memory that was not available in the current round, or 0
 	got     bool // records were acquired
 	remote  bool // a partition is waiting for the object store
 }
@@ -114,6 +125,7 @@ func (f *fetch) gather() {
 	f.s.unsent.Trim(start)
 	for {
 		left := deadline.Sub(clk.Mono())
+		f.needed = 0
 		loading := f.plan()
 		available, again := f.query(), false
 		enough := available > 0 && (available >= int64(f.MinBytes) || left <= 0)
@@ -125,6 +137,14 @@ func (f *fetch) gather() {
 		if !f.got {
 			flush(f.Acks)
 		}
+		if !f.got && f.needed > 0 {
+			f.unwatch()
+			if !f.Memory.Await(f.needed) {
+				return
+			}
+			continue
+		}
+		f.Memory.Hold(f.held) // a sleeping fetch holds no memory
 		if f.remote {
 			left = min(left, remote.PollInterval)
 		}

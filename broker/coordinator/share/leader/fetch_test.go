@@ -149,6 +149,7 @@ func TestResponseHasTheVerifiedBytes(t *testing.T) {
 		w.pass(time.Minute)
 		results := w.s.Fetch(w.open("a"), &Fetch{
 			MaxWait: time.Second, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 100, BatchSize: 100, Allowed: func(string) bool { return true },
+			Memory: &memory{},
 		})
 		ext := results[0].Extent
 		defer ext.Release()

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/coordinator/share/window"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/broker/storage/consumerread"
 	"github.com/moldau/moldau/broker/storage/responsemem"
 	"github.com/moldau/moldau/broker/storage/seal"
@@ -30,14 +32,14 @@ const (
 // acquire acquires records from the partitions that have data. It reports whether another round
 // could succeed although nothing was acquired.
 func (f *fetch) acquire() (again bool) {
-	records, bytes := f.MaxRecords, f.MaxBytes
+	records, bytes := f.MaxRecords, min(f.MaxBytes, f.Memory.Allowance())
 	for i := range f.parts {
 		pt := &f.parts[i]
 		if pt.Code != kafka.ErrNone || pt.answer.Available == 0 || records <= 0 || bytes <= 0 {
 			continue
 		}
 		plan := pt.answer.Plan
-		plan.MaxBytes, plan.AtLeastOne = f.s.unsent.Limit(bytes), !f.got
+		plan.MaxBytes, plan.AtLeastOne = bytes, !f.got
 		moved, err := f.acquireFrom(pt, plan, records)
 		if err != nil {
 			pt.Code = f.s.cfg.Host.ReadError(err)
@@ -68,6 +70,12 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 	}
 	if ext == nil {
 		return false, err
+	}
+	size := buffer.ClassSize(int(ext.Len))
+	if !f.Memory.Hold(f.held + size) {
+		ext.Release()
+		f.needed = cmp.Or(f.needed, size)
+		return false, nil
 	}
 	sc := scan{p: pt.p, reader: pt.p.newReader(ext), header: f.set.DelayHeader, found: window.Found{From: plan.From}}
 	defer sc.reader.close()
@@ -101,6 +109,7 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 		ext.Release()
 		return moved, nil
 	}
+	f.held += cap(ext.Unsealed())
 	first := slices.IndexFunc(sc.found.Batches, func(b window.Range) bool { return b.Last >= pt.Acquired[0].First })
 	last := slices.IndexFunc(sc.found.Batches, func(b window.Range) bool { return b.Last >= pt.Acquired[len(pt.Acquired)-1].Last })
 	ext.Off, ext.Len = ext.Off+sc.positions[first], sc.positions[last+1]-sc.positions[first]

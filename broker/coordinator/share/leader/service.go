@@ -58,7 +58,7 @@ type Host interface {
 	Send(to int32, req kmsg.Request, done func(kmsg.Response))
 }
 
-// Config configures a Service. All fields are required, except for Life and Stop.
+// Config configures a Service. All fields are required, except for Life, Stop and RecordBytes.
 type Config struct {
 	Settings *config.Broker
 	Clock    clock.Clock
@@ -66,6 +66,8 @@ type Config struct {
 	Manager  *shard.Manager
 	Host     Host
 	Tier     *tier.Service // may be nil if no partition is tiered
+	// RecordBytes is the node's memory for the records of responses, or 0 for the default.
+	RecordBytes int64
 	// Layers returns the configuration layers of a topic.
 	Layers func(img *metaimage.Image, topic string) config.Layers
 	// CatchUp waits until the committed metadata has been applied, and reports whether it was.
@@ -93,10 +95,12 @@ type Service struct {
 
 // New returns a Service. It starts goroutines only for the share partitions that are in use.
 func New(cfg Config) *Service {
-	return &Service{
+	s := &Service{
 		cfg: cfg, configs: groupconfig.New(cfg.Settings.NodeID, cfg.Settings.Static),
 		sessions: map[member]*Session{}, byConn: map[any][]*Session{}, partitions: map[state.Key]*partition{},
 	}
+	s.unsent.SetSize(cfg.RecordBytes)
+	return s
 }
 
 // Close waits for the goroutines, which exit when Config.Stop is closed.

@@ -327,6 +327,7 @@ func (w *world) open(member string) *Session {
 // FIRST-LAST#COUNT.
 func (w *world) fetch(ss *Session, changes ...func(*Fetch)) string {
 	r := &Fetch{MaxWait: time.Second, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 100, BatchSize: 100, Allowed: func(string) bool { return true }}
+	r.Memory = &memory{}
 	for _, change := range changes {
 		change(r)
 	}

@@ -43,7 +43,7 @@ type block struct {
 	waiters   waiters
 	demanded  bool // a fetch waited for it
 	read      bool
-	pins      int // responses that are being sent from it
+	pins      int // reads that are copying it
 	loadedAt  clock.Mono
 	heldUntil clock.Mono
 	element   *list.Element // set while it is loaded

@@ -25,8 +25,8 @@ const (
 	// PollInterval is the longest that a waiting caller may go without calling Prepare again. Queued
 	// loads start only during calls.
 	PollInterval = 250 * time.Millisecond
-	// responseShare limits one response to this fraction of the cache, because a slow client keeps
-	// its blocks in memory.
+	// responseShare limits one response to this fraction of the cache, because its blocks cannot
+	// be evicted until it has copied them.
 	responseShare = 8
 )
 

@@ -1,6 +1,7 @@
 package fetchsession
 
 import (
+	"cmp"
 	"container/list"
 	"encoding/binary"
 	"math"
@@ -27,10 +28,11 @@ const (
 
 // Cache holds the incremental fetch sessions (KIP-227) of a broker.
 type Cache struct {
-	slots   int
-	clock   clock.Clock
-	entropy clock.Entropy
-	bytes   atomic.Int64 // total for all sessions
+	bytesMax int64
+	slots    int
+	clock    clock.Clock
+	entropy  clock.Entropy
+	bytes    atomic.Int64 // total for all sessions
 
 	mu       sync.Mutex
 	sessions map[int32]*fetchSession
@@ -59,9 +61,10 @@ type fetchSession struct {
 	bytes int64
 }
 
-// NewCache returns a Cache for the given number of sessions.
-func NewCache(slots int, c clock.Clock, e clock.Entropy) *Cache {
-	return &Cache{slots: slots, clock: c, entropy: e, sessions: make(map[int32]*fetchSession)}
+// NewCache returns a Cache for the given number of sessions. If maxBytes is not 0, it lowers their memory limit.
+func NewCache(slots int, maxBytes int64, c clock.Clock, e clock.Entropy) *Cache {
+	maxBytes = min(cmp.Or(maxBytes, sessionsBytesMax), sessionsBytesMax)
+	return &Cache{slots: slots, bytesMax: maxBytes, clock: c, entropy: e, sessions: make(map[int32]*fetchSession)}
 }
 
 // Context is one fetch's view of its session.
@@ -145,7 +148,8 @@ func (s *Cache) create(r *Request, useIDs bool) Context {
 	s.entropy.Read(b[:])
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.sessions) >= bound.Of("session.slots", s.slots, 1, 2) || s.bytes.Load()+int64(len(r.Partitions))*sessionPartitionBytes > sessionsBytesMax {
+	added := int64(len(r.Partitions)) * sessionPartitionBytes
+	for len(s.sessions) >= bound.Of("session.slots", s.slots, 1, 2) || s.bytes.Load()+added > s.bytesMax {
 		if !s.evictOldest(now) {
 			mark.Hit("session.no-slot")
 			return Context{}

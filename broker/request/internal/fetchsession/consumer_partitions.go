@@ -50,7 +50,7 @@ func (fs *fetchSession) update(s *Cache, r *Request) bool {
 		sp := fs.parts[key]
 		if sp == nil {
 			cost := int64(sessionPartitionBytes + len(name))
-			if s.bytes.Add(cost) > sessionsBytesMax+sessionsBytesMax/4 {
+			if s.bytes.Add(cost) > s.bytesMax+s.bytesMax/4 {
 				s.bytes.Add(-cost)
 				fits = false
 				continue

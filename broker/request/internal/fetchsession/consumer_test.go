@@ -31,7 +31,7 @@ func TestPartitionsWithRecordsMoveToTheEnd(t *testing.T) {
 // Eviction does not scan the other sessions, because a full cache has thousands.
 func TestOldestSessionIsEvicted(t *testing.T) {
 	clk := manual.New()
-	s := NewCache(2, clk, manual.NewEntropy(1))
+	s := NewCache(2, 0, clk, manual.NewEntropy(1))
 	begin := func(id, epoch int32) (*fetchSession, kafka.ErrorCode) {
 		x, code := s.Begin(&Request{Version: 13, SessionID: id, SessionEpoch: epoch})
 		x.End()

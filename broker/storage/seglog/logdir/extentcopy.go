@@ -19,8 +19,13 @@ func (f *replacedFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // Replace makes b the bytes of the extent. It passes b to free when the extent no longer needs them.
+// A MemoryExtent releases its original bytes, so that a slow client does not keep them in a cache.
 func (e *Extent) Replace(b []byte, free func([]byte)) {
 	e.releaseCopy()
+	if m := e.memory; m != nil {
+		m.release()
+		m.parts, m.release = nil, func() {}
+	}
 	e.File, e.Off, e.Len = &replacedFile{File: e.File, bytes: b, free: free}, 0, int64(len(b))
 }
 

@@ -18,7 +18,7 @@ type memory struct {
 
 // MemoryExtent returns an extent of whole batches that are not in a segment, such as batches from
 // the object store. next is the offset after the last batch, and aborted lists the aborted
-// transactions that overlap the batches. Release calls release.
+// transactions that overlap the batches. Release or Replace calls release.
 func MemoryExtent(parts [][]byte, next int64, aborted []seglog.AbortedTxn, release func()) *Extent {
 	m := &memory{parts: parts, aborted: aborted, release: release}
 	for _, p := range parts {
@@ -26,6 +26,9 @@ func MemoryExtent(parts [][]byte, next int64, aborted []seglog.AbortedTxn, relea
 	}
 	return &Extent{File: m, Len: m.size, Next: next, memory: m}
 }
+
+// InMemory reports whether the extent is a MemoryExtent.
+func (e *Extent) InMemory() bool { return e.memory != nil }
 
 // Aborted returns the aborted transactions of a MemoryExtent.
 func (e *Extent) Aborted() []seglog.AbortedTxn {
