@@ -2,6 +2,7 @@ package limits
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -19,11 +20,17 @@ func copyGroups(s *site, groups int) {
 	s.cpuBefore = 0
 	s.start()
 	target := kadm.NewClient(s.client())
+	// The mirror copies the groups in the order of their names. It repeats that every few seconds, so a check of
+	// all groups would add further rounds to the CPU time.
+	var names []string
 	for i := range groups {
+		names = append(names, fmt.Sprint("group", i))
+	}
+	for _, group := range []string{slices.Min(names), slices.Max(names)} {
 		s.await(func() error {
-			offsets, err := target.FetchOffsets(s.t.Context(), fmt.Sprint("group", i))
+			offsets, err := target.FetchOffsets(s.t.Context(), group)
 			count := len(offsets.Sorted())
-			return wait.Expect(count == groupTopics*groupPartitions, "group %d has %d offsets: %v", i, count, err)
+			return wait.Expect(count == groupTopics*groupPartitions, "%s has %d offsets: %v", group, count, err)
 		})
 	}
 }
