@@ -18,6 +18,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -37,6 +38,7 @@ type App struct {
 	threads       threads
 	misplacements misplacements
 	restores      restores
+	decompressor  *fetchlimit.Decompressor // for the changelogs
 	// creating is held while a client is created. The clients share the options in Config.Client, and
 	// franz-go writes to the list in a kgo.ProducerBatchCompression option.
 	creating sync.Mutex
@@ -88,6 +90,7 @@ func NewApp(t *Topology, cfg Config) (*App, error) {
 		cfg: cfg, built: &plan, fingerprint: fingerprint(&plan), writes: digest(sinks), layouts: layouts(&plan), sizes: sizes{},
 		revision: revision06, tasks: map[string]*task{}, threads: threads{copies: map[int]*engine.Plan{}},
 		replicas: map[string]*replica{}, globals: map[string]engine.KV{}, state: "created",
+		decompressor: fetchlimit.NewDecompressor(cfg.Memory),
 	}
 	a.shape.Store(&shape{plan: &plan, counts: map[string]int32{}})
 	return a, nil

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/sleep"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -22,6 +23,10 @@ import (
 const (
 	// logBytesMax is the maximum number of bytes of one changelog in a fetch response.
 	logBytesMax = 4 << 20
+	// fetchBytesMin is the minimum. A broker returns at least one batch anyway.
+	fetchBytesMin = 16 << 10
+	// expansionInitial is the memory that is assumed for each fetched byte until a batch has been read.
+	expansionInitial = 16
 	// A store that is far behind buffers up to gatherBytesMax of its changelog and applies it in
 	// one write, which is much cheaper on disk.
 	gatherBytesMax = 64 << 20
@@ -305,7 +310,8 @@ func (x *changelogs) handlePartition(ctx context.Context, l *changelog, whole *k
 		release = sync.OnceFunc(release)
 		defer release()
 	}
-	found, next := l.decode(resp)
+	found := l.decode(x.r.a.decompressor, resp)
+	next := found.Next
 	switch {
 	case errors.Is(found.Err, kerr.OffsetOutOfRange):
 		return x.seekStart(ctx, l)
@@ -351,17 +357,12 @@ func (x *changelogs) handlePartition(ctx context.Context, l *changelog, whole *k
 }
 
 // decode returns the committed records of a response, and the offset after them.
-func (l *changelog) decode(resp *kmsg.FetchResponseTopicPartition) (kgo.FetchPartition, int64) {
-	expanded := 0
-	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+func (l *changelog) decode(d *fetchlimit.Decompressor, resp *kmsg.FetchResponseTopicPartition) fetchlimit.Parsed {
+	found := d.Parse(kgo.ProcessFetchPartitionOpts{
 		Offset: l.next, IsolationLevel: kgo.ReadCommitted(), Topic: l.spec.Topic, Partition: l.partition,
-	}, resp, kgo.DefaultDecompressor(), func(batch kgo.FetchBatchMetrics) {
-		expanded += batch.UncompressedBytes + batch.NumRecords*fetchedRecordBytes
-	})
-	if expanded > 0 {
-		l.expansion = 1 + expanded/len(resp.RecordBatches)
-	}
-	return found, next
+	}, resp)
+	l.expansion = cmp.Or(found.Expansion, l.expansion)
+	return found
 }
 
 // weight returns the memory that each fetched byte is expected to need.

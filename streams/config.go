@@ -4,10 +4,12 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -155,6 +157,5 @@ func (a *App) newClient(more ...kgo.Opt) (*kgo.Client, error) {
 }
 
 func (c *Config) options(more ...kgo.Opt) []kgo.Opt {
-	all := append([]kgo.Opt{kgo.SeedBrokers(c.Brokers...)}, more...)
-	return append(all, c.Client...)
+	return slices.Concat([]kgo.Opt{kgo.SeedBrokers(c.Brokers...)}, fetchlimit.Options(c.Memory), more, c.Client)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -41,6 +42,7 @@ func mayRecycle(cl *kgo.Client) bool {
 
 func seesRecords(h kgo.Hook) bool {
 	switch h.(type) {
+	case *fetchlimit.Limiter:
 	case kgo.HookFetchRecordBuffered, kgo.HookFetchRecordUnbuffered:
 		return true
 	}

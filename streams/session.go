@@ -66,7 +66,6 @@ type session struct {
 	late         bool // work remains because a commit was due, or because a task has spent its allowance
 	memory       *workMemory
 	queues       queues
-	fetches      *fetchSizer
 	gaps         gaps
 	caughtUpAt   map[*engine.Sub]*atomic.Int64 // see caughtUp
 	purged       time.Time
@@ -114,10 +113,9 @@ func (a *App) session(ctx context.Context) error {
 	s.unanchored, s.offsetsCheck.turn = map[string]bool{}, make(chan struct{}, 1)
 	s.topics, s.didCommit = topics, make(chan struct{}, 1)
 	s.results.done, s.changes.done = s.written, s.logged
-	s.memory, s.fetches = openWorkMemory(a.cfg.Memory), newFetchSizer(a.cfg.Memory)
+	s.memory = openWorkMemory(a.cfg.Memory)
 	s.queues.account = a.cfg.Memory.Open(budget.Buffers)
 	defer s.memory.close()
-	defer s.fetches.account.Close()
 	defer s.queues.account.Close()
 	a.pacer.Store(&s.pacer)
 	work, stop := context.WithCancel(ctx)
@@ -130,7 +128,7 @@ func (a *App) session(ctx context.Context) error {
 		kgo.ConsumerGroup(a.plan().App), kgo.ConsumeTopics(topics...), kgo.Balancers(&balancer{a, &s.pacer}), kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		wake.Option(), kgo.KeepControlRecords(), kgo.RecordPartitioner(a.partitioner()), kgo.HeartbeatInterval(max(heartbeat, 2*a.cfg.IdleEvery)), kgo.SessionTimeout(sessionTimeout), kgo.MetadataMinAge(metadataAge), kgo.RebalanceTimeout(endTimeout), kgo.ProducerLinger(linger),
-		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of), kgo.WithPools(&fetchPool{}), kgo.WithHooks(s.fetches),
+		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of), kgo.WithPools(&fetchPool{}),
 		kgo.FetchMaxWait(max(min(max(a.cfg.CommitEvery, fetchWaitMin), fetchWaitMax), a.cfg.IdleEvery)),
 		kgo.AdjustFetchOffsetsFn(a.adjustStart),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { s.pacer.requestCommit() }),
@@ -210,7 +208,6 @@ func (s *session) loop(ctx context.Context) error {
 		if err := s.applyPause(ctx); err != nil {
 			return err
 		}
-		s.fetches.resize(s.cl)
 		s.fetchStarted()
 		if !s.worked {
 			s.pacer.awaitGroup(ctx)

@@ -77,19 +77,17 @@ func RunTransient(ctx context.Context, t *Topology, cfg Transient) error {
 	if cfg.Memory == nil {
 		cfg.Memory = NewMemory()
 	}
-	sizer, account := newFetchSizer(cfg.Memory), cfg.Memory.Open(budget.Buffers)
-	defer sizer.account.Close()
+	account := cfg.Memory.Open(budget.Buffers)
 	defer account.Close()
-	options := (&Config{Brokers: cfg.Brokers, Client: cfg.Client}).options(
+	options := (&Config{Brokers: cfg.Brokers, Client: cfg.Client, Memory: cfg.Memory}).options(
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.FetchMaxBytes(transientFetchBytes), kgo.MetadataMinAge(metadataAge), wake.Option(), kgo.WithHooks(sizer))
+		kgo.FetchMaxBytes(transientFetchBytes), kgo.MetadataMinAge(metadataAge), wake.Option())
 	cl, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	x := &transient{cfg: cfg, cl: cl, feeds: map[string][]*feed{}, fetches: sizer, account: account}
-	sizer.resize(cl)
+	x := &transient{cfg: cfg, cl: cl, feeds: map[string][]*feed{}, account: account}
 	if err := x.open(ctx, t.plan); err != nil {
 		return err
 	}
@@ -113,7 +111,6 @@ type transient struct {
 	feeds   map[string][]*feed // by topic and partition
 	all     []*feed
 	watch   transientWatch
-	fetches *fetchSizer
 	account *budget.Account // for the queues and the stores
 }
 
@@ -291,7 +288,6 @@ func (x *transient) skipGaps(ctx context.Context) error {
 
 // fit keeps the run within its budget.
 func (x *transient) fit() error {
-	x.fetches.resize(x.cl)
 	queued, retained := 0, 0
 	for _, t := range x.tasks.all {
 		t.Rest()

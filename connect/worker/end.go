@@ -14,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 )
 
@@ -171,8 +172,11 @@ func readable(ctx context.Context, client *kgo.Client, t kadm.TopicDetail, parti
 		if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 			return false, fmt.Errorf("fetch from %s-%d: %w", t.Topic, partition, cmp.Or(err, errPartitionMissing))
 		}
-		read, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: t.Topic, Partition: partition},
-			&resp.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+		at := kgo.ProcessFetchPartitionOpts{
+			Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: t.Topic, Partition: partition,
+		}
+		read := fetchlimit.Parse(at, &resp.Topics[0].Partitions[0])
+		next := read.Next
 		if read.Err != nil {
 			return false, fmt.Errorf("fetch from %s-%d: %w", t.Topic, partition, read.Err)
 		}

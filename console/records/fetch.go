@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 )
 
@@ -51,8 +53,8 @@ type Reader struct {
 	mu       sync.Mutex
 	id       kadm.TopicID
 	leaders  map[int32]int32
-	outcomes map[writer]outcome // of transactions above the last stable offset
-	codecs   kgo.Decompressor   // created on first use
+	outcomes map[writer]outcome       // of transactions above the last stable offset
+	codecs   *fetchlimit.Decompressor // created on first use
 }
 
 // open looks up the leaders of the partitions.
@@ -246,10 +248,13 @@ func (r *Reader) parse(at source, raw *kmsg.FetchResponseTopicPartition, offset 
 		raw.RecordBatches, out.next = p.prune(raw.RecordBatches)
 	}
 	parse := func(isolation kgo.IsolationLevel, markers bool) ([]*kgo.Record, error) {
-		part, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		part := decompressor.Parse(kgo.ProcessFetchPartitionOpts{
 			Offset: offset, IsolationLevel: isolation, KeepControlRecords: markers, Topic: r.Topic, Partition: at.partition,
-		}, raw, decompressor, nil)
-		out.next = max(out.next, next, offset)
+		}, raw)
+		if part.Cut { // batches that were pruned can follow the ones that were not parsed
+			out.next = offset
+		}
+		out.next = max(out.next, part.Next, offset)
 		return part.Records, part.Err
 	}
 	if readCommitted {
@@ -262,11 +267,11 @@ func (r *Reader) parse(at source, raw *kmsg.FetchResponseTopicPartition, offset 
 }
 
 // decompressor returns the Reader's decompressor, which reuses its state between batches.
-func (r *Reader) decompressor() kgo.Decompressor {
+func (r *Reader) decompressor() *fetchlimit.Decompressor {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.codecs == nil {
-		r.codecs = kgo.DefaultDecompressor()
+		r.codecs = fetchlimit.NewDecompressor(budget.New())
 	}
 	return r.codecs
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock/manual"
+	"github.com/moldau/moldau/internal/base/budget"
 )
 
 // The service refreshes the cluster's ACLs periodically. It handles a list of ACLs, a cluster
@@ -42,7 +43,11 @@ func TestACLCache(t *testing.T) {
 		t.Fatal(err)
 	}
 	clock := manual.New()
-	h := &Host{Life: t.Context(), Clock: clock, Dial: new(net.Dialer).DialContext, Logger: slog.New(slog.DiscardHandler), Brokers: cluster.ListenAddrs(), Settings: settings, def: &def, clients: &clients{}}
+	h := &Host{
+		Memory: budget.New(), Life: t.Context(), Clock: clock,
+		Dial: new(net.Dialer).DialContext, Logger: slog.New(slog.DiscardHandler),
+		Brokers: cluster.ListenAddrs(), Settings: settings, def: &def, clients: &clients{},
+	}
 	book, err := newACLCache(h)
 	if err != nil {
 		t.Fatal(err)

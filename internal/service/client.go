@@ -3,12 +3,14 @@ package service
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 )
 
@@ -25,7 +27,7 @@ type clients struct {
 	closing  sync.WaitGroup
 }
 
-// Client creates a Kafka client with the service's security settings and dialer. The client is
+// Client creates a Kafka client with the service's security settings, dialer and memory budget. The client is
 // closed when the service stops, or earlier by CloseClient.
 func (h *Host) Client(opts ...kgo.Opt) (*kgo.Client, error) {
 	return h.client(h.clients.security.own, opts)
@@ -55,7 +57,7 @@ func (h *Host) client(as []kgo.Opt, opts []kgo.Opt) (*kgo.Client, error) {
 	life, end := context.WithCancel(h.Life)
 	base := append(h.connectionOptions(life),
 		kgo.SeedBrokers(h.Brokers...), kgo.MetadataMinAge(250*time.Millisecond), kgo.WithLogger(clientLog{h.Logger}), wake.Option())
-	client, err := kgo.NewClient(append(append(base, as...), opts...)...)
+	client, err := kgo.NewClient(slices.Concat(base, fetchlimit.Options(h.Memory), as, opts)...)
 	if err != nil {
 		end()
 		return nil, err

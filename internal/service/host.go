@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/statetopic"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
@@ -42,6 +43,8 @@ type Host struct {
 	Metrics prometheus.Registerer
 	// Memory is the budget that all work of the service shares.
 	Memory *budget.Budget
+	// Decompressor is for the responses of fetch requests that the service sends itself.
+	Decompressor *fetchlimit.Decompressor
 	// Reloading is set if the service runs again because a state topic was replaced. The service must
 	// then not create its topics, because an empty topic would take the place of a restored one.
 	Reloading bool
@@ -69,6 +72,7 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 		clients: &clients{}, once: new(sync.Once), firstReady: make(chan struct{}), startMs: edges.Clock.Wall(), counters: &counters{},
 		masks: new(atomic.Pointer[[]healthapi.Mask]),
 	}
+	h.Decompressor = fetchlimit.NewDecompressor(h.Memory)
 	bootstrap, err := settings.bootstrap()
 	if err != nil {
 		return err

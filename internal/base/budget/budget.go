@@ -3,11 +3,13 @@
 // A process has one Budget. It is half of Go's memory limit, and follows that limit when it changes. The
 // other half is for garbage, and for memory that is too small to count.
 //
-// A user of memory chooses one of three methods:
+// A user of memory chooses one of these methods:
 //
-//	Account.Fit     for memory that can shrink, such as a cache. It never waits or fails.
-//	Account.Need    for memory that cannot shrink. It fails, and only its caller must stop.
-//	Budget.Acquire  for one step that needs no further memory to complete. It waits.
+//	Account.Fit       for memory that can shrink, such as a cache. It never waits or fails.
+//	Account.Overdraw  for one item beyond that share. It fails, and its caller tries again later.
+//	Account.Need      for memory that cannot shrink. It fails, and only its caller must stop.
+//	Budget.Acquire    for one step that needs no further memory to complete. It waits.
+//	Budget.Expand     for one step whose size is known only afterwards. It waits.
 //
 // The package only counts. It allocates and frees nothing.
 package budget
@@ -30,6 +32,9 @@ const NoLimit = math.MaxInt64
 // ErrExhausted matches the error of Account.Need.
 var ErrExhausted = errors.New("the memory budget of the process is exhausted")
 
+// Remedy ends the message of an error that matches ErrExhausted.
+const Remedy = "raise the memory limit (moldau.service.memory.bytes for a service of a node, or else GOMEMLIMIT)"
+
 // Pool is a part of a budget. Memory that is held for long has its own pools, so that it cannot starve
 // the work in progress.
 type Pool int
@@ -48,22 +53,24 @@ var eighths = [...]int{Buffers: 3, Caches: 2, Storage: 2, steps: 1}
 // Budget is the memory of a process. It is safe for concurrent use.
 type Budget struct {
 	limit func() int64
+	turns [2]chan struct{} // by Expansion
 
-	mu       sync.Mutex
-	accounts [steps][]*Account
-	needed   int // the sum of Account.needed
-	acquired int
-	waiting  []*waiter // oldest first
+	mu        sync.Mutex
+	accounts  [steps][]*Account
+	needed    int // the sum of Account.needed
+	overdrawn int // the sum of Account.overdrawn
+	acquired  int
+	waiting   []*waiter // oldest first
 }
 
 // New returns a budget that follows Go's memory limit. A process should call it once.
 func New() *Budget {
-	return &Budget{limit: func() int64 { return debug.SetMemoryLimit(-1) }}
+	return &Budget{limit: func() int64 { return debug.SetMemoryLimit(-1) }, turns: newTurns()}
 }
 
 // WithLimit returns a budget for a fixed memory limit, or for NoLimit.
 func WithLimit(bytes int64) *Budget {
-	return &Budget{limit: func() int64 { return bytes }}
+	return &Budget{limit: func() int64 { return bytes }, turns: newTurns()}
 }
 
 func (b *Budget) size() (bytes int, limited bool) {
@@ -84,14 +91,14 @@ func (b *Budget) Size(p Pool) int {
 func (b *Budget) sizeOf(p Pool) int {
 	size, limited := b.size()
 	if limited {
-		size = max(0, size-b.needed)
+		size = max(0, size-b.needed-min(b.overdrawn, (size-b.needed)/2))
 	}
 	return size / 8 * eighths[p]
 }
 
 const (
-	// headroom is the factor by which an account may grow between two calls of Fit.
-	headroom = 4
+	// Headroom is the factor by which an account may grow between two calls of Fit.
+	Headroom = 4
 	// wantedBytesMin is what an account asks for while it uses nothing.
 	wantedBytesMin = 256 << 10
 	// An account forgets one part in peakDecay of its peak with each call of Fit.
@@ -100,12 +107,13 @@ const (
 
 // Account is the memory of one user of a pool.
 type Account struct {
-	budget  *Budget
-	pool    Pool
-	peak    int
-	wanted  int
-	granted int
-	needed  int
+	budget    *Budget
+	pool      Pool
+	peak      int
+	wanted    int
+	granted   int
+	needed    int
+	overdrawn int
 }
 
 // Open returns a new account. The caller must close it.
@@ -125,7 +133,7 @@ func (a *Account) Close() {
 	b.accounts[a.pool] = slices.DeleteFunc(b.accounts[a.pool], func(other *Account) bool { return other == a })
 	b.needed -= a.needed
 	a.needed = 0
-	b.admit()
+	a.setOverdraft(0)
 }
 
 // Fit reports how many bytes the account uses, and returns how many it may use until the next call. The
@@ -140,7 +148,7 @@ func (a *Account) Fit(used int) int {
 	defer b.mu.Unlock()
 	size := b.sizeOf(a.pool)
 	a.peak = max(used, a.peak-a.peak/peakDecay)
-	a.wanted = max(wantedBytesMin, headroom*min(a.peak, size/headroom+1))
+	a.wanted = max(wantedBytesMin, Headroom*min(a.peak, size/Headroom+1))
 	free, wanted := size, 0
 	for _, other := range b.accounts[a.pool] {
 		wanted += other.wanted
@@ -191,9 +199,8 @@ func (a *Account) Need(bytes int) error {
 	others := b.needed - a.needed
 	size, limited := b.size()
 	if limited && bytes > a.needed && bytes > size-others {
-		return fmt.Errorf("%w: %d MiB are needed, and %d of %d MiB are available; "+
-			"raise the memory limit (moldau.service.memory.bytes for a service of a node, or else GOMEMLIMIT)",
-			ErrExhausted, bytes>>20, max(0, size-others)>>20, size>>20)
+		return fmt.Errorf("%w: %d MiB are needed, and %d of %d MiB are available; %s",
+			ErrExhausted, bytes>>20, max(0, size-others)>>20, size>>20, Remedy)
 	}
 	b.needed = others + bytes
 	a.needed = bytes

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 )
 
 // Positions in the header of a record batch.
@@ -78,15 +80,15 @@ func AppendEmpty(dst []byte, first, last int64) []byte {
 	return append(dst, b[:]...)
 }
 
-// Decode returns the records from an offset on, and the offset after the last complete batch. It omits
+// Decode returns the records from an offset on, and the offset after the last parsed batch. It omits
 // transaction markers, and with committed also aborted records.
 func Decode(fetched *kmsg.FetchResponseTopicPartition, topic string, from int64, committed bool) ([]*kgo.Record, int64, error) {
 	opts := kgo.ProcessFetchPartitionOpts{Offset: from, Topic: topic, Partition: fetched.Partition}
 	if committed {
 		opts.IsolationLevel = kgo.ReadCommitted()
 	}
-	got, next := kgo.ProcessFetchPartition(opts, fetched, kgo.DefaultDecompressor(), nil)
-	return got.Records, next, got.Err
+	got := fetchlimit.Parse(opts, fetched)
+	return got.Records, got.Next, got.Err
 }
 
 // Match is the result of a comparison of a mirror topic's batch with its source's.

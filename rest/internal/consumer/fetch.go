@@ -221,7 +221,7 @@ func (p *poll) read(c *cursor, result *kmsg.FetchResponseTopicPartition) error {
 	if p.config.Isolation != 0 {
 		options.IsolationLevel = kgo.ReadCommitted()
 	}
-	limited := &decompressor{Decompressor: p.client.Load().OptValue(kgo.WithDecompressor).(kgo.Decompressor), request: p.request}
+	limited := &decompressor{Decompressor: p.config.Host.Decompressor, request: p.request}
 	defer func() { p.request.Release(limited.size) }()
 	partition, next := kgo.ProcessFetchPartition(options, result, limited, nil)
 	if partition.Err != nil && next <= c.offset {

@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 )
 
 // unreadFetchesMax and unreadBytes limit the reads of one call of FirstUnread.
@@ -63,6 +65,6 @@ func fetchCommitted(ctx context.Context, client *kgo.Client, at Location, bytes 
 		return nil, at.Offset, err
 	}
 	options := kgo.ProcessFetchPartitionOpts{Offset: at.Offset, IsolationLevel: kgo.ReadCommitted(), Topic: at.Topic, Partition: at.Partition}
-	part, next := kgo.ProcessFetchPartition(options, &resp.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	return part.Records, next, part.Err
+	part := fetchlimit.Parse(options, &resp.Topics[0].Partitions[0])
+	return part.Records, part.Next, part.Err
 }

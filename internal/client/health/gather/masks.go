@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
@@ -87,7 +88,7 @@ func (g *gatherer) fetch(ctx context.Context, id [16]byte, p kadm.PartitionDetai
 		return nil, errors.New("the fetch response has no partition")
 	}
 	at := kgo.ProcessFetchPartitionOpts{Offset: from, Topic: p.Topic, Partition: p.Partition}
-	got, _ := kgo.ProcessFetchPartition(at, &resp.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	got := fetchlimit.Parse(at, &resp.Topics[0].Partitions[0])
 	return got.Records, got.Err
 }
 

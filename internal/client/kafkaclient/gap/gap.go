@@ -13,12 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 )
 
 const (
 	readCommitted = 1 // the isolation level
-	// fetchBytes limits the size of one fetch.
-	fetchBytes = 1 << 20
+	// The first fetch is small, because it usually finds a record, and many slow readers can probe at once.
+	fetchBytesMin, fetchBytesMax = 1 << 10, 1 << 20
 )
 
 // Past returns the offset of the first committed record or control record at or after from. It
@@ -39,8 +41,8 @@ func Past(ctx context.Context, cl *kgo.Client, topic string, partition int32, fr
 			if p.Partition != partition {
 				continue
 			}
-			for from < until {
-				next, found, err := fetch(ctx, cl, p.Leader, t.TopicID, kgo.ProcessFetchPartitionOpts{
+			for bytes := int32(fetchBytesMin); from < until; bytes = min(8*bytes, fetchBytesMax) {
+				next, found, err := fetch(ctx, cl, p.Leader, t.TopicID, bytes, kgo.ProcessFetchPartitionOpts{
 					KeepControlRecords: true, Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: topic, Partition: partition,
 				})
 				if err != nil || found || next <= from {
@@ -56,13 +58,15 @@ func Past(ctx context.Context, cl *kgo.Client, topic string, partition int32, fr
 
 // fetch reads once from an offset. It returns the offset of the first record, or the offset up to
 // which there is none.
-func fetch(ctx context.Context, cl *kgo.Client, leader int32, id [16]byte, at kgo.ProcessFetchPartitionOpts) (next int64, found bool, err error) {
+func fetch(
+	ctx context.Context, cl *kgo.Client, leader int32, id [16]byte, bytes int32, at kgo.ProcessFetchPartitionOpts,
+) (next int64, found bool, err error) {
 	req := kmsg.NewPtrFetchRequest()
 	req.IsolationLevel = readCommitted
 	t := kmsg.NewFetchRequestTopic()
 	t.Topic, t.TopicID = at.Topic, id
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = at.Partition, at.Offset, fetchBytes
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = at.Partition, at.Offset, bytes
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
 	got, err := cl.Broker(int(leader)).Request(ctx, req)
@@ -77,7 +81,8 @@ func fetch(ctx context.Context, cl *kgo.Client, leader int32, id [16]byte, at kg
 		return at.Offset, false, fmt.Errorf("fetch from %s-%d: the response is empty because of a quota", at.Topic, at.Partition)
 	}
 	answer := &resp.Topics[0].Partitions[0]
-	read, next := kgo.ProcessFetchPartition(at, answer, kgo.DefaultDecompressor(), nil)
+	read := fetchlimit.Parse(at, answer)
+	next = read.Next
 	switch {
 	case errors.Is(read.Err, kerr.OffsetOutOfRange):
 		starts, err := kadm.NewClient(cl).ListStartOffsets(ctx, at.Topic)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
@@ -110,7 +111,8 @@ func fetch(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, offs
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return got, 0, errors.Join(errors.New("the response has no partition"), kerr.ErrorForCode(resp.ErrorCode))
 	}
-	got, next = kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: Topic}, &resp.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	parsed := fetchlimit.Parse(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: Topic}, &resp.Topics[0].Partitions[0])
+	got, next = parsed.FetchPartition, parsed.Next
 	if got.Err == nil && next <= offset && offset < got.HighWatermark {
 		return got, 0, fmt.Errorf("no batch at offset %d", offset)
 	}

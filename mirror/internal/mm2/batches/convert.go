@@ -8,6 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 )
 
 const (
@@ -27,7 +30,7 @@ type Converter struct {
 // NewConverter returns a Converter that compresses uncompressed batches with the named codec.
 func NewConverter(compression string) *Converter {
 	codec := slices.Index([]string{"none", "gzip", "snappy", "lz4", "zstd"}, compression)
-	return &Converter{decompressor: kgo.DefaultDecompressor(), plainCodec: uint16(max(codec, 0))}
+	return &Converter{decompressor: fetchlimit.NewDecompressor(budget.New()), plainCodec: uint16(max(codec, 0))}
 }
 
 func (c *Converter) compressor(codec uint16) kgo.Compressor {

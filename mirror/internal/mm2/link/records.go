@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/client/admin/topicadmin"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/mirror/internal/mm2/batches"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
 )
@@ -96,11 +97,11 @@ func (c *Client) Records(ctx context.Context, all []Read, bytes int32) (parts []
 		}
 		r := reads[i]
 		options := kgo.ProcessFetchPartitionOpts{Offset: r.From.Next, IsolationLevel: kgo.ReadCommitted(), Topic: r.Topic, Partition: r.Index}
-		parsed, next := kgo.ProcessFetchPartition(options, response, kgo.DefaultDecompressor(), nil)
+		parsed := fetchlimit.Parse(options, response)
 		if parsed.Err != nil {
 			return parts, fmt.Errorf("%s-%d: %w", r.Topic, r.Index, parsed.Err)
 		}
-		parts = append(parts, Part{r.Partition, parsed.Records, next})
+		parts = append(parts, Part{r.Partition, parsed.Records, parsed.Next})
 	}
 	return parts, err
 }

@@ -1,0 +1,117 @@
+package fetchlimit
+
+const (
+	// expansionInitial is the memory that is assumed for each fetched byte until a batch has been read.
+	expansionInitial = 16
+	// floorBytes is the memory with which a client plans beyond its share, which can be 0.
+	floorBytes = 1 << 20
+	// certainBytesMax is the size of a batch that a client without records always gets. Otherwise, stalled readers
+	// could stop a service from reading its own state.
+	certainBytesMax = 256 << 10
+)
+
+// ledger is the state machine that counts the memory of one client. A client buffers one response of each broker,
+// and fetches from that broker again when the application has polled all of it.
+type ledger struct {
+	brokers []responses
+	inUse   bool // the application has polled records, and has not come back for more
+	// prior is the expansion of earlier responses. It falls slowly, because an underestimate wastes a fetch.
+	prior float64
+}
+
+// responses holds the last two responses of a broker.
+type responses struct {
+	broker   int32
+	current  response
+	previous int // the memory of the response before it, if the application may still use its records
+	// finished reports that the application has come back to an empty client since the last batch.
+	finished bool
+}
+
+type response struct{ batches, fetched, expanded int }
+
+func (r response) expansion() float64 { return float64(r.expanded) / float64(max(1, r.fetched)) }
+
+func (l *ledger) of(broker int32) *responses {
+	for i := range l.brokers {
+		if l.brokers[i].broker == broker {
+			return &l.brokers[i]
+		}
+	}
+	l.brokers = append(l.brokers, responses{broker: broker})
+	return &l.brokers[len(l.brokers)-1]
+}
+
+// requested records that the client has sent a fetch request to a broker.
+func (l *ledger) requested(broker int32) {
+	r := l.of(broker)
+	if r.current.batches > 0 {
+		l.prior = max(r.current.expansion(), l.prior/2)
+		if !r.finished {
+			r.previous = r.current.expanded
+		}
+	}
+	r.current = response{}
+}
+
+// received records a batch, given its compressed size and its memory.
+func (l *ledger) received(broker int32, fetched, expanded int) {
+	r := l.of(broker)
+	r.current = response{r.current.batches + 1, r.current.fetched + fetched, r.current.expanded + expanded}
+	r.finished = false
+}
+
+// polling records that the application is done with the records that it has polled. empty reports that the client
+// buffers none. That ends the count for a broker from which the client fetches no more.
+func (l *ledger) polling(empty bool) {
+	l.inUse = false
+	for i := range l.brokers {
+		l.brokers[i].previous = 0
+		l.brokers[i].finished = l.brokers[i].finished || empty
+	}
+}
+
+// held returns the memory of the client's records, and the number of batches that it buffers.
+func (l *ledger) held() (bytes, batches int) {
+	for _, r := range l.brokers {
+		if !r.finished {
+			bytes += r.current.expanded
+			batches += r.current.batches
+		}
+		if l.inUse {
+			bytes += r.previous
+		}
+	}
+	return bytes, batches
+}
+
+// verdict is the decision on one more batch.
+type verdict int
+
+const (
+	take     verdict = iota
+	overdraw         // take it if the budget grants an overdraft
+	postpone
+)
+
+// judge decides on a batch, given the client's share. Each broker may deliver one batch of any size.
+func (l *ledger) judge(size, share int) verdict {
+	bytes, batches := l.held()
+	switch {
+	case bytes+size <= share, bytes == 0 && size <= certainBytesMax:
+		return take
+	case batches < len(l.brokers), bytes+size <= 2*(share+floorBytes): // the second tolerates errors of fetchBytes
+		return overdraw
+	}
+	return postpone
+}
+
+// fetchBytes returns the limit for a fetch whose response fits into a share, together with those of the other
+// brokers, and with the previous ones.
+func (l *ledger) fetchBytes(share int) int {
+	expansion := max(1, l.prior)
+	for _, r := range l.brokers {
+		expansion = max(expansion, r.current.expansion())
+	}
+	return max(1, int(float64((share+floorBytes)/2/max(1, len(l.brokers)))/expansion))
+}

@@ -1,0 +1,200 @@
+package fetchlimit
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/base/budget"
+)
+
+// shareBytesMax limits the share of one client. More does not make it faster, and a stalled client keeps its share.
+const shareBytesMax = 64 << 20
+
+// errPostponed makes the client keep a partition's earlier batches, and fetch the rest again. It must be retriable,
+// or the client would report it. Waiting instead would block the client's rebalances and its Close.
+var errPostponed = fmt.Errorf("the memory budget has no room for the batch yet: %w", kerr.RequestTimedOut)
+
+// Limiter keeps the records of one client within a budget. It sizes the fetches by the expansion of earlier ones, and
+// postpones the batches that exceed the budget anyway. It cannot postpone an uncompressed batch.
+type Limiter struct {
+	budget       *budget.Budget
+	decompressor *Decompressor
+	client       *kgo.Client
+	// The limits with which the client was configured.
+	bytesMax, partitionBytesMax int32
+	polled                      atomic.Bool // a copy of ledger.inUse for the hook that runs for each record
+
+	mu        sync.Mutex
+	ledger    ledger
+	account   *budget.Account // nil until the client has received a batch
+	closed    bool
+	share     int
+	overdraft int
+	ratio     int // of the last batch that was postponed after its decompression
+}
+
+// Options returns the options for one client. They do not suit a share consumer, which cannot fetch a batch again.
+func Options(b *budget.Budget) []kgo.Opt {
+	l := &Limiter{budget: b, decompressor: NewDecompressor(b), ledger: ledger{prior: expansionInitial}}
+	return []kgo.Opt{kgo.WithHooks(l), kgo.WithDecompressor(l)}
+}
+
+// OnNewClient implements kgo.HookNewClient.
+func (l *Limiter) OnNewClient(client *kgo.Client) {
+	l.client = client
+	l.bytesMax, _ = client.OptValue(kgo.FetchMaxBytes).(int32)
+	l.partitionBytesMax, _ = client.OptValue(kgo.FetchMaxPartitionBytes).(int32)
+	l.resize()
+}
+
+// OnClientClosed implements kgo.HookClientClosed.
+func (l *Limiter) OnClientClosed(*kgo.Client) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.account != nil {
+		l.account.Close()
+	}
+	l.account = nil
+	l.closed = true
+}
+
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (l *Limiter) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key != kmsg.Fetch.Int16() {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	held, _ := l.ledger.held()
+	used := max(held, l.ledger.of(broker.NodeID).current.expanded)
+	l.ledger.requested(broker.NodeID)
+	l.fit(used)
+	l.settle()
+	l.resize()
+}
+
+// fit renews the share. A client that uses little needs none, which also returns the share of an idle client.
+func (l *Limiter) fit(used int) {
+	switch {
+	case l.account == nil:
+	case used > floorBytes/8:
+		l.share = l.account.Fit(min(used, min(shareBytesMax, l.budget.Size(budget.Buffers)/2)/budget.Headroom))
+	case l.share > 0:
+		l.account.Reset()
+		l.share = 0
+	}
+}
+
+// settle reports the memory that the client holds beyond its share.
+func (l *Limiter) settle() {
+	held, _ := l.ledger.held()
+	excess := max(0, held-l.share)
+	if l.account != nil && excess != l.overdraft {
+		l.account.Exceeds(excess)
+		l.overdraft = excess
+	}
+}
+
+func (l *Limiter) resize() {
+	l.client.UpdateFetchMaxBytes(int32(min(l.ledger.fetchBytes(l.share), int(l.bytesMax))), l.partitionBytesMax)
+}
+
+// OnFetchBatchRead implements kgo.HookFetchBatchRead.
+func (l *Limiter) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
+	if batch.NumRecords == 0 { // as for a postponed batch
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open()
+	l.ledger.received(broker.NodeID, batch.CompressedBytes, memoryOf(batch))
+	l.settle()
+	l.resize()
+}
+
+func (l *Limiter) open() {
+	if l.account == nil && !l.closed {
+		l.account = l.budget.Open(budget.Buffers)
+	}
+}
+
+// OnFetchRecordUnbuffered implements kgo.HookFetchRecordUnbuffered. It never uses the record.
+func (l *Limiter) OnFetchRecordUnbuffered(_ *kgo.Record, polled bool) {
+	if !polled || l.polled.Load() {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.polled.Store(true)
+	l.ledger.inUse = true
+	l.settle()
+}
+
+// OnPollStart implements kgo.HookPollStart.
+func (l *Limiter) OnPollStart(context.Context) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.polled.Store(false)
+	l.ledger.polling(l.client.BufferedFetchRecords() == 0)
+	l.settle()
+}
+
+// Decompress implements kgo.Decompressor.
+func (l *Limiter) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if !l.expects(len(src)) {
+		return nil, errPostponed
+	}
+	out, err := l.decompressor.Decompress(src, codec)
+	if err == nil && !l.keeps(len(src), len(out)) {
+		return nil, errPostponed
+	}
+	return out, err
+}
+
+// expects reports whether a batch is worth decompressing. After a batch was decompressed in vain, the next ones are
+// assumed to expand as much.
+func (l *Limiter) expects(compressed int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ratio == 0 || l.admit(min(compressed*l.ratio, l.budget.BytesMax(budget.Large))) {
+		return true
+	}
+	l.ratio -= 1 + l.ratio/16 // the assumption can be wrong, and must not hold for ever
+	return false
+}
+
+func (l *Limiter) keeps(compressed, size int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ratio = 0
+	if l.admit(size) {
+		return true
+	}
+	l.ratio = size / max(1, compressed)
+	l.ledger.prior = max(l.ledger.prior, float64(l.ratio))
+	l.settle()
+	l.resize()
+	return false
+}
+
+func (l *Limiter) admit(size int) bool {
+	l.open()
+	v := l.ledger.judge(size, l.share)
+	if v != overdraw || l.closed {
+		return v == take
+	}
+	held, _ := l.ledger.held()
+	excess := held + size - l.share
+	if !l.account.Overdraw(excess) {
+		return false
+	}
+	l.overdraft = excess
+	return true
+}
