@@ -28,7 +28,8 @@ func TestChainThatCanReorderIsRejected(t *testing.T) {
 	s.rejects(pairs+"kept b WITHIN 1 HOUR GRACE PERIOD 1 DAY ON a.page = b.page;", "the records of KEPT")
 	s.rejects("CREATE STREAM sized AS SELECT c.page, size FROM moved c JOIN pages p ON c.page = p.page;", outOfOrder)
 
-	lacks(t, s.run(pairs+"sums b ON a.page = b.page;"), outOfOrder)
+	s.rejects(pairs+"sums b ON a.page = b.page;", "a query writes SUMS", "a subquery for the table", uncheckedChains)
+	s.run(pairs + "(SELECT page, SUM(n) AS n FROM clicks GROUP BY page) b ON a.page = b.page;")
 	lacks(t, s.run("CREATE TABLE totals AS SELECT n, COUNT(*) AS c FROM moved GROUP BY n;"), outOfOrder)
 	const subquery = "(SELECT * FROM clicks PARTITION BY n) moved"
 	lacks(t, s.run("CREATE TABLE whole"+fmt.Sprintf(perMinute, subquery)), outOfOrder)

@@ -25,8 +25,8 @@ func (s *state) checkChains(c change, settings setting.Values) (warnings []strin
 				"so its backlog can make them late for a window or a join"
 		}
 		if !accepts {
-			return nil, disorder.Suggest("%s; to accept that, choose a grace period that covers the longest backlog, "+
-				"and SET '%s'='false'", disorder.Suggestion, setting.CheckChains)
+			return nil, disorder.Suggest("%s; to accept that, SET '%s'='false', "+
+				"and choose a grace period that covers the longest backlog", disorder.Suggestion, setting.CheckChains)
 		}
 		warnings = append(warnings, fmt.Sprint(disorder))
 	}

@@ -93,7 +93,7 @@ func historyHazard(q *plan.Query, r exec.Rules) *sqlerr.Error {
 		return nil
 	}
 	return sqlerr.New(sqlerr.JoinKind, nil, "a stream joins a table that depends on %s, so the results can differ after a backlog", operator).
-		Suggest("%s, or write the table to a topic with another query", remedy)
+		Suggest("%s", remedy)
 }
 
 // usesTime reports whether watermarks can affect the results of a query.

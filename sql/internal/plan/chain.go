@@ -10,7 +10,7 @@ import (
 // Watermarks do not cross a topic. A query that merges partitions writes its results out of order by as much as one
 // partition was ahead of another. No grace period covers that, because a backlog can have any length.
 
-// Disorder returns the reason why the backlog of another query can make records late in a query, or nil. It does not
+// Disorder returns the reason why the backlog of another query can change the results of a query, or nil. It does not
 // name the other query, which the caller may not be allowed to describe.
 func Disorder(c *catalog.Catalog, q *Query) *sqlerr.Error {
 	for _, s := range timedStreams(q.Root) {
@@ -21,7 +21,36 @@ func Disorder(c *catalog.Catalog, q *Query) *sqlerr.Error {
 				Suggest("write the chain as one query, with a subquery for each step and UNION ALL for INSERT INTO")
 		}
 	}
+	for _, s := range lookups(q.Root) {
+		if len(writersOf(c, s)) > 0 {
+			const problem = "a query writes %s, so its backlog can make a stream join outdated rows"
+			return sqlerr.New(sqlerr.JoinKind, nil, problem, s.Name).
+				Suggest("write the chain as one query, with a subquery for the table")
+		}
+	}
 	return nil
+}
+
+// lookups returns the sources of the tables that a stream joins.
+func lookups(root Node) (sources []*catalog.Source) {
+	Walk(root, func(n Node) {
+		if join, ok := n.(*Join); ok && join.Method == StreamTable {
+			Walk(join.Right, func(n Node) {
+				if scan, ok := n.(*Scan); ok {
+					sources = append(sources, scan.Source)
+				}
+			})
+		}
+	})
+	return sources
+}
+
+// writersOf returns the queries that write the topic of a source. Another source may be declared over a query's topic.
+func writersOf(c *catalog.Catalog, s *catalog.Source) []*catalog.Query {
+	return slices.DeleteFunc(c.Queries(), func(writer *catalog.Query) bool {
+		sink := Of(writer).Sink
+		return sink == nil || sink.Topic != s.Topic
+	})
 }
 
 // timedStreams returns the streams whose rows reach an operator that can find them late.
@@ -49,13 +78,10 @@ func timedStreams(root Node) (streams []*catalog.Source) {
 	return streams
 }
 
-// isReordered reports whether queries can write the topic of a source out of order. Another source may be declared
-// over a query's topic, so it compares topics. seen holds the topics that were checked.
+// isReordered reports whether queries can write the topic of a source out of order. seen holds the topics that were
+// checked.
 func isReordered(c *catalog.Catalog, s *catalog.Source, seen map[string]bool) bool {
-	writers := slices.DeleteFunc(c.Queries(), func(writer *catalog.Query) bool {
-		sink := Of(writer).Sink
-		return sink == nil || sink.Topic != s.Topic
-	})
+	writers := writersOf(c, s)
 	if len(writers) == 0 || seen[s.Topic] {
 		return false
 	}
