@@ -34,7 +34,8 @@ type dimension struct {
 }
 
 func dimensions() []dimension {
-	return slices.Concat(consoleDimensions(), registryDimensions(), requestDimensions(), mirrorDimensions())
+	return slices.Concat(
+		consoleDimensions(), registryDimensions(), requestDimensions(), mirrorDimensions(), readerDimensions())
 }
 
 // TestDimensions checks that no service restarts or exceeds its memory limit, and that its CPU time grows in

@@ -31,7 +31,7 @@ func (b *Budget) BytesMax(class Expansion) int {
 	if !limited {
 		return size
 	}
-	return max(largeBytesMin, size/4)
+	return max(largeBytesMin, size/2)
 }
 
 // Expand runs a step when it has its turn. The step must only compute, because all others wait for it.
