@@ -158,20 +158,18 @@ func (a *Authorizer) Explain(c Caller, op Operation, t ResourceType, name string
 	}
 	var allows *Rule
 	principals := c.principals()
-	if a.Rules != nil {
-		for i := range a.Rules.list {
-			r := &a.Rules.list[i]
-			h := newHostMatcher(r.Host)
-			about := r.matches(t, name) && r.covers()&(1<<op) != 0 && h.matches(c.Host)
-			if of, valid := ParsePrincipal(r.Principal); !about || !valid || !(slices.Contains(principals, of) || c.mayBeDeniedBy(r)) {
-				continue
-			}
-			if r.Permission == Deny {
-				return Decision{Rule: r}
-			}
-			if allows == nil {
-				allows = r
-			}
+	for r := range a.Rules.about(t, name) {
+		h := newHostMatcher(r.Host)
+		of, _ := ParsePrincipal(r.Principal) // the set has only valid ones
+		applies := slices.Contains(principals, of) || c.mayBeDeniedBy(r)
+		if !applies || r.covers()&(1<<op) == 0 || !h.matches(c.Host) {
+			continue
+		}
+		if r.Permission == Deny {
+			return Decision{Rule: r}
+		}
+		if allows == nil {
+			allows = r
 		}
 	}
 	switch {

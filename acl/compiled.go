@@ -16,8 +16,7 @@ type Rules struct {
 	of     map[Principal]*granted
 	every  *granted            // the ACLs of User:*
 	groups map[string]*granted // the ACLs of Group principals, by name
-	names  [UserResource + 1]*nameSet
-	list   []Rule
+	named  *granted            // the ACLs of all principals, without their masks
 }
 
 // granted holds one principal's ACLs by resource type.
@@ -39,14 +38,18 @@ func (g *grants) rules() iter.Seq[*Rule] {
 		for _, p := range g.prefixes {
 			lists = append(lists, p.entries)
 		}
-		for _, e := range lists {
-			if e == nil {
-				continue
-			}
-			for _, r := range e.rules {
-				if !yield(r) {
-					return
-				}
+		yieldRules(lists, yield)
+	}
+}
+
+func yieldRules(lists []*entries, yield func(*Rule) bool) {
+	for _, e := range lists {
+		if e == nil {
+			continue
+		}
+		for _, r := range e.rules {
+			if !yield(r) {
+				return
 			}
 		}
 	}
@@ -68,84 +71,6 @@ type entries struct {
 type hostEntry struct {
 	host        hostMatcher
 	allow, deny uint32
-}
-
-// nameSet holds the names of one resource type that have ACLs for any principal.
-type nameSet struct {
-	literal  map[string]bool
-	prefixes []prefix
-}
-
-// Compile indexes a list of ACLs.
-func Compile(list []Rule) *Rules {
-	c := &Rules{of: map[Principal]*granted{}, groups: map[string]*granted{}, list: slices.Clone(list)}
-	for i := range c.list {
-		c.add(&c.list[i])
-	}
-	for _, g := range c.of { //det:ok each entry is independent
-		for i := range g {
-			link(g[i].prefixes)
-		}
-	}
-	for _, n := range c.names {
-		if n != nil {
-			link(n.prefixes)
-		}
-	}
-	c.every = c.of[Principal{UserType, Everything}]
-	return c
-}
-
-func (c *Rules) add(r *Rule) {
-	principal, ok := ParsePrincipal(r.Principal)
-	if !ok || r.Resource <= AnyResource || r.Resource > UserResource {
-		return // an ACL from a newer version cannot match any request here
-	}
-	g := c.of[principal]
-	if g == nil {
-		g = &granted{}
-		c.of[principal] = g
-		if principal.Type == GroupType {
-			c.groups[principal.Name] = g
-		}
-	}
-	if c.names[r.Resource] == nil {
-		c.names[r.Resource] = &nameSet{literal: map[string]bool{}}
-	}
-	of, names := &g[r.Resource], c.names[r.Resource]
-	var at **entries
-	switch {
-	case r.Pattern == Prefixed:
-		at = prefixAt(&of.prefixes, r.Name)
-		prefixAt(&names.prefixes, r.Name)
-	case r.Name == Everything:
-		at = &of.all
-		names.literal[r.Name] = true
-	default:
-		names.literal[r.Name] = true
-		if of.literal == nil {
-			of.literal = map[string]*entries{}
-		}
-		e := of.literal[r.Name]
-		if e == nil {
-			e = &entries{}
-			of.literal[r.Name] = e
-		}
-		at = &e
-	}
-	if *at == nil {
-		*at = &entries{}
-	}
-	(*at).add(r)
-}
-
-// prefixAt returns the entry for a prefix in the sorted list, and inserts it if it is missing.
-func prefixAt(list *[]prefix, name string) **entries {
-	i, found := slices.BinarySearchFunc(*list, name, func(p prefix, name string) int { return strings.Compare(p.name, name) })
-	if !found {
-		*list = slices.Insert(*list, i, prefix{name: name})
-	}
-	return &(*list)[i].entries
 }
 
 func link(list []prefix) {
@@ -177,7 +102,6 @@ func longest(list []prefix, name string) int {
 }
 
 func (e *entries) add(r *Rule) {
-	e.rules = append(e.rules, r)
 	allow, deny := &e.allow, &e.deny
 	if r.Host != Everything {
 		i := slices.IndexFunc(e.hosts, func(h hostEntry) bool { return h.host.text == r.Host })
@@ -257,10 +181,28 @@ func (c *Rules) masks(principal Principal, host string, t ResourceType, name str
 	return allow, deny
 }
 
+// about yields the ACLs of all principals that apply to a resource.
+func (c *Rules) about(t ResourceType, name string) iter.Seq[*Rule] {
+	return func(yield func(*Rule) bool) {
+		if c == nil || c.named == nil || t < 0 || t > UserResource {
+			return
+		}
+		of := &c.named[t]
+		lists := []*entries{of.literal[name], of.all}
+		for i := longest(of.prefixes, name); i >= 0; i = of.prefixes[i].shorter {
+			lists = append(lists, of.prefixes[i].entries)
+		}
+		yieldRules(lists, yield)
+	}
+}
+
 // hasACL reports whether a resource has an ACL for any principal.
 func (c *Rules) hasACL(t ResourceType, name string) bool {
-	n := c.names[t]
-	return n != nil && (n.literal[name] || n.literal[Everything] || longest(n.prefixes, name) >= 0)
+	if c.named == nil {
+		return false
+	}
+	of := &c.named[t]
+	return of.all != nil || of.literal[name] != nil || longest(of.prefixes, name) >= 0
 }
 
 // matches reports whether an ACL applies to a resource.

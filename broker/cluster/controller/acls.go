@@ -18,9 +18,15 @@ func (m *Machine) createACLs(req *kmsg.CreateACLsRequest) ([]metarecord.Record, 
 	if len(req.Creations) > aclChangesMax {
 		return nil, ErrorReply(req, kafka.ErrInvalidRequest, "A request may contain at most 1,000 ACLs.")
 	}
+	names := map[string]bool{}
+	for _, c := range req.Creations {
+		names[c.ResourceName] = true
+	}
 	there := make(map[acl.Rule]bool)
 	for _, e := range m.img.AccessControlEntries() {
-		there[metaimage.RuleOf(e)] = true
+		if names[e.ResourceName] {
+			there[metaimage.RuleOf(e)] = true
+		}
 	}
 	reply := kmsg.NewPtrCreateACLsResponse()
 	var records []metarecord.Record
@@ -66,6 +72,7 @@ func (m *Machine) deleteACLs(req *kmsg.DeleteACLsRequest) ([]metarecord.Record, 
 	reply := kmsg.NewPtrDeleteACLsResponse()
 	var records []metarecord.Record
 	gone := make(map[kafka.UUID]bool)
+	index := indexACLs(m.img, req.Filters)
 	for i := range req.Filters {
 		f := &req.Filters[i]
 		filter := acl.Filter{
@@ -78,8 +85,8 @@ func (m *Machine) deleteACLs(req *kmsg.DeleteACLsRequest) ([]metarecord.Record, 
 			reply.Results = append(reply.Results, res)
 			continue
 		}
-		for id, e := range m.img.AccessControlEntries() {
-			rule := metaimage.RuleOf(e)
+		for _, e := range index.candidates(&filter) {
+			id, rule := e.ID, metaimage.RuleOf(e)
 			if gone[id] || !filter.Matches(&rule) {
 				continue
 			}
@@ -93,6 +100,47 @@ func (m *Machine) deleteACLs(req *kmsg.DeleteACLsRequest) ([]metarecord.Record, 
 		reply.Results = append(reply.Results, res)
 	}
 	return records, reply
+}
+
+// aclIndex spares each filter of a request a pass over all ACLs. Its lists are sorted by ID.
+type aclIndex struct {
+	all                 []*metarecord.AccessControlEntry
+	byName, byPrincipal map[string][]*metarecord.AccessControlEntry
+}
+
+func indexACLs(img *metaimage.Image, filters []kmsg.DeleteACLsRequestFilter) aclIndex {
+	type lists = map[string][]*metarecord.AccessControlEntry
+	x := aclIndex{byName: lists{}, byPrincipal: lists{}}
+	for _, f := range filters {
+		if f.ResourceName != nil {
+			x.byName[*f.ResourceName] = nil
+		}
+		if f.Principal != nil {
+			x.byPrincipal[*f.Principal] = nil
+		}
+	}
+	for _, e := range img.AccessControlEntries() {
+		x.all = append(x.all, e)
+		if list, wanted := x.byName[e.ResourceName]; wanted {
+			x.byName[e.ResourceName] = append(list, e)
+		}
+		if list, wanted := x.byPrincipal[e.Principal]; wanted {
+			x.byPrincipal[e.Principal] = append(list, e)
+		}
+	}
+	return x
+}
+
+// candidates returns the shortest list that has all ACLs that match a filter.
+func (x aclIndex) candidates(f *acl.Filter) []*metarecord.AccessControlEntry {
+	list := x.all
+	if f.Name != nil && f.Pattern != acl.Match {
+		list = x.byName[*f.Name]
+	}
+	if f.Principal != nil && len(x.byPrincipal[*f.Principal]) < len(list) {
+		list = x.byPrincipal[*f.Principal]
+	}
+	return list
 }
 
 func matchingACL(r *acl.Rule) kmsg.DeleteACLsResponseResultMatchingACL {

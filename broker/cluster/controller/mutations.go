@@ -50,9 +50,7 @@ func (m *mutations) begin(img *metaimage.Image, t Times, by *quota.Payer, req km
 	if by == nil {
 		return
 	}
-	if !m.limits.Are(img) {
-		m.limits = quota.Of(img)
-	}
+	m.limits = m.limits.At(img)
 	if limit, account, ok := m.limits.Find(quota.Mutation, *by); ok {
 		m.limit, m.account = limit, account
 	}

@@ -1,8 +1,11 @@
 package quota
 
 import (
+	"maps"
+
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 // Kafka's names of the quotas.
@@ -36,7 +39,7 @@ type Limits struct {
 	img       *metaimage.Image
 	of        map[limited]float64
 	addresses map[part]float64
-	mutations bool
+	mutations int // the number of controller mutation quotas
 }
 
 // limited is an entity together with the name of a quota.
@@ -55,40 +58,82 @@ type part struct {
 func Of(img *metaimage.Image) *Limits {
 	l := &Limits{img: img, of: map[limited]float64{}, addresses: map[part]float64{}}
 	for record := range img.Quotas() {
-		at, address := limited{key: record.Key}, part{}
-		for _, e := range record.Entity {
-			p := part{present: true}
-			if e.EntityName != nil {
-				p.name = *e.EntityName
-			}
-			switch e.EntityType {
-			case User:
-				at.user = p
-			case ClientID:
-				at.client = p
-			case Address:
-				address = part{true, acl.Address(p.name)}
-			}
-		}
-		switch {
-		case address.present && record.Key == Connected:
-			l.addresses[address] = record.Value
-		case at.user.present || at.client.present:
-			l.of[at] = record.Value
-			l.mutations = l.mutations || record.Key == Mutation
-		}
+		l.set(record)
 	}
 	return l
 }
 
-// Are reports whether l holds the same quotas as img.
-func (l *Limits) Are(img *metaimage.Image) bool { return l != nil && l.img.SameQuotas(img) }
+// At returns the quotas of an image. It applies only the changes since l, which may be nil. An address can
+// have several spellings, of which all nodes must prefer the same, so its change rebuilds everything.
+func (l *Limits) At(img *metaimage.Image) *Limits {
+	switch {
+	case l == nil || l.img == nil:
+		return Of(img)
+	case l.img.SameQuotas(img):
+		return l
+	}
+	next := &Limits{img: img, of: maps.Clone(l.of), addresses: maps.Clone(l.addresses), mutations: l.mutations}
+	added, removed := img.QuotasSince(l.img)
+	for _, record := range removed {
+		at, address := entityOf(record)
+		if address.present {
+			return Of(img)
+		}
+		next.remove(at)
+	}
+	for _, record := range added {
+		if _, address := entityOf(record); address.present {
+			return Of(img)
+		}
+		next.set(record)
+	}
+	return next
+}
+
+func entityOf(record *metarecord.ClientQuota) (at limited, address part) {
+	at.key = record.Key
+	for _, e := range record.Entity {
+		p := part{present: true}
+		if e.EntityName != nil {
+			p.name = *e.EntityName
+		}
+		switch e.EntityType {
+		case User:
+			at.user = p
+		case ClientID:
+			at.client = p
+		case Address:
+			address = part{true, acl.Address(p.name)}
+		}
+	}
+	return at, address
+}
+
+func (l *Limits) set(record *metarecord.ClientQuota) {
+	switch at, address := entityOf(record); {
+	case address.present && record.Key == Connected:
+		l.addresses[address] = record.Value
+	case at.user.present || at.client.present:
+		l.remove(at)
+		l.of[at] = record.Value
+		if at.key == Mutation {
+			l.mutations++
+		}
+	}
+}
+
+func (l *Limits) remove(at limited) {
+	if _, found := l.of[at]; found && at.key == Mutation {
+		l.mutations--
+	}
+	delete(l.of, at)
+}
 
 // None reports whether no client has a quota.
 func (l *Limits) None() bool { return len(l.of) == 0 }
 
 // Mutations reports whether any controller mutation quota exists.
-func (l *Limits) Mutations() bool { return l.mutations }
+func (l *Limits) Mutations() bool { return l.mutations > 0 }
 
 // Address returns the quota of new connections per second for an IP address.
 func (l *Limits) Address(host string) (rate float64, ok bool) {

@@ -27,26 +27,46 @@ func (s *Set) At(img *metaimage.Image) *Set {
 	if s != nil && s.img.SameConfigs(img) {
 		return s
 	}
-	configs := map[string]map[string]string{}
-	for key, value := range img.ConfigsOfType(metaimage.ResourceTenant) {
-		if configs[key.Name] == nil {
-			configs[key.Name] = map[string]string{}
+	if s == nil {
+		s = &Set{img: metaimage.New(img.ClusterID())}
+	}
+	next := *s
+	next.img = img
+	changed := img.ConfigsSince(s.img, metaimage.ResourceTenant)
+	if len(changed) > 0 {
+		next.change(changed)
+	}
+	return &next
+}
+
+// change parses the tenants with the given names again, and replaces all indexes.
+func (s *Set) change(names []string) {
+	parsed, configs := maps.Clone(s.byName), maps.Clone(s.configs)
+	if configs == nil {
+		parsed, configs = map[string]*tenant.Tenant{}, map[string]map[string]string{}
+	}
+	for _, name := range names {
+		own := map[string]string{}
+		for key, value := range s.img.ConfigsOf(metaimage.Resource{Type: metaimage.ResourceTenant, Name: name}) {
+			own[key] = value.Value
 		}
-		configs[key.Name][key.Key] = value.Value
+		delete(parsed, name)
+		delete(configs, name)
+		if name == "" {
+			s.cluster = tenant.Policy{}
+		}
+		if len(own) > 0 {
+			t, err := tenant.Parse(name, own)
+			invariant.Check(err == nil, "the controller stored an invalid tenant: %v", err)
+			parsed[name], configs[name] = t, own
+		}
 	}
-	if s != nil && maps.EqualFunc(configs, s.configs, maps.Equal) {
-		same := *s
-		same.img = img
-		return &same
-	}
-	s = &Set{img: img, configs: configs, byName: map[string]*tenant.Tenant{}, byMember: map[acl.Principal]*tenant.Tenant{}}
-	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		t, err := tenant.Parse(name, configs[name])
-		invariant.Check(err == nil, "the controller stored an invalid tenant: %v", err)
-		s.add(t)
+	s.configs, s.byPrefix = configs, nil
+	s.byName, s.byMember = map[string]*tenant.Tenant{}, map[acl.Principal]*tenant.Tenant{}
+	for _, name := range slices.Sorted(maps.Keys(parsed)) {
+		s.add(parsed[name])
 	}
 	slices.SortFunc(s.byPrefix, func(a, b *tenant.Tenant) int { return strings.Compare(a.Prefix, b.Prefix) })
-	return s
 }
 
 func (s *Set) add(t *tenant.Tenant) {

@@ -57,10 +57,15 @@ func (a *Access) authorizer(img *metaimage.Image) *acl.Authorizer {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if c := a.last.Load(); c != nil && c.img.SameRules(img) {
+	by := &acl.Authorizer{SuperUsers: a.cfg.SuperUsers, AllowUnspoken: a.cfg.AllowUnspoken}
+	switch c := a.last.Load(); {
+	case c == nil:
+		by.Rules = acl.Compile(img.Rules())
+	case c.img.SameRules(img):
 		return c.by
+	default:
+		by.Rules = c.by.Rules.With(img.RulesSince(c.img))
 	}
-	by := &acl.Authorizer{Rules: acl.Compile(img.Rules()), SuperUsers: a.cfg.SuperUsers, AllowUnspoken: a.cfg.AllowUnspoken}
 	a.last.Store(&compiled{img, by})
 	return by
 }

@@ -50,11 +50,11 @@ func NewQuotas(clk clock.Clock, image func() *metaimage.Image) *Quotas {
 
 // LimitsOf returns the quotas in an image and caches the result.
 func (q *Quotas) LimitsOf(img *metaimage.Image) *quota.Limits {
-	if l := q.limits.Load(); l.Are(img) {
-		return l
+	known := q.limits.Load()
+	l := known.At(img)
+	if l != known {
+		q.limits.Store(l)
 	}
-	l := quota.Of(img)
-	q.limits.Store(l)
 	return l
 }
 
