@@ -185,7 +185,7 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 	}
 	herd = &herder.Herder{
 		Config: herder.Config{
-			GroupID: set.Text("group.id"), URL: h.URL, Version: version,
+			GroupID: set.Text("group.id"), URL: h.URL, Version: version, Probation: h.Probation,
 			Session: set.Millis("session.timeout.ms"), Heartbeat: set.Millis("heartbeat.interval.ms"), Rebalance: set.Millis("rebalance.timeout.ms"),
 		},
 		Store: state, Configs: configLog, Statuses: statusLog, Client: client, Clock: h.Clock, Logger: logger, Life: h.Life,

@@ -121,6 +121,8 @@ type Edges struct {
 	// service sends them to the brokers.
 	ReportToParent  func(healthapi.Service)
 	ReportToCluster bool
+	// Probation comes from the node that has restarted the service.
+	Probation Probation
 	// Profiler is nil unless the process is profiled continuously.
 	Profiler Profiler
 }

@@ -43,6 +43,8 @@ type Host struct {
 	Metrics prometheus.Registerer
 	// Memory is the budget that all work of the service shares.
 	Memory *budget.Budget
+	// Probation tells how to show the state of the service's work.
+	Probation Probation
 	// Decompressor is for the responses of fetch requests that the service sends itself.
 	Decompressor *fetchlimit.Decompressor
 	// Reloading is set if the service runs again because a state topic was replaced. The service must
@@ -68,7 +70,7 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 	h := &Host{
 		Life: edges.Life, Clock: edges.Clock, Entropy: edges.Entropy, Dial: edges.Dial, Listen: edges.Listen,
 		ReadFile: edges.ReadFile, Logger: edges.Logger, Settings: settings, def: def, edges: edges,
-		Memory:  budget.New(),
+		Memory: budget.New(), Probation: edges.Probation,
 		clients: &clients{}, once: new(sync.Once), firstReady: make(chan struct{}), startMs: edges.Clock.Wall(), counters: &counters{},
 		masks: new(atomic.Pointer[[]healthapi.Mask]),
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/client/kafkaclient/membership"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Config configures a Herder.
@@ -26,6 +27,7 @@ type Config struct {
 	URL                           string // the address at which other workers reach this worker
 	Version                       string
 	Session, Heartbeat, Rebalance time.Duration
+	Probation                     service.Probation
 }
 
 // Herder runs this worker's share of the tasks. On the leader, it also generates and assigns the

@@ -32,7 +32,7 @@ func (h *Herder) writeStatus(key string, value any) {
 }
 
 func (h *Herder) status(state worker.State, trace string) Status {
-	s := Status{State: state, WorkerID: h.WorkerID(), Version: h.Version}
+	s := Status{State: state, WorkerID: h.WorkerID(), Version: h.Version, Probation: h.Probation}
 	if trace != "" {
 		s.Trace = &trace
 	}
@@ -40,6 +40,19 @@ func (h *Herder) status(state worker.State, trace string) Status {
 	defer h.mu.Unlock()
 	if h.rebalance != nil {
 		s.Generation = h.rebalance.generation
+	}
+	return s
+}
+
+// TaskStatus returns the status of a task. The tasks of a worker that keeps crashing are restarting, not running.
+func (h *Herder) TaskStatus(id worker.TaskID) Status {
+	s := h.Store.TaskStatus(id)
+	if s.WorkerID == h.WorkerID() { // the process that crashed may have written it
+		s.Probation = h.Probation
+	}
+	if s.State == worker.Running && s.Probation.Lasts(h.Clock.Wall()) {
+		s.State = worker.Restarting
+		s.Trace = new(s.Probation.Cause)
 	}
 	return s
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
+	"github.com/moldau/moldau/internal/service"
 )
 
 // Connector is a connector as stored in the configuration topic. Its maps must not be modified.
@@ -34,6 +35,8 @@ type Status struct {
 	WorkerID   string       `json:"worker_id"`
 	Generation int32        `json:"generation"`
 	Version    string       `json:"version,omitempty"`
+	// Probation is that of the worker. Earlier versions ignore it.
+	Probation service.Probation `json:"probation,omitzero"`
 }
 
 // Restart is a user's request to restart tasks.

@@ -160,6 +160,9 @@ func (r *runner) run(ctx context.Context) {
 	for _, caveat := range caveats(r.plan, r.rules) {
 		r.e.host.Logger.Warn("a query has a known defect", "query", r.id, "defect", caveat)
 	}
+	if probation := r.e.host.Probation; probation.Lasts(r.e.host.Clock.Wall()) {
+		r.record("SYSTEM", probation.Cause, new(int64), 0)
+	}
 	initial, limit := max(time.Millisecond, r.e.settings.Millis(setting.BackoffInitial)), r.e.settings.Millis(setting.BackoffMax)
 	for backoff := initial; ctx.Err() == nil; backoff = retry.Between(initial, max(initial, limit)).Next(backoff) {
 		began := r.e.host.Clock.Mono()
@@ -342,7 +345,7 @@ func (r *runner) status() (state string, stats entity.Stats, instance streams.St
 	if app != nil {
 		instance = app.Status()
 	}
-	now := r.e.host.Clock.Mono()
+	now, crashing := r.e.host.Clock.Mono(), r.e.host.Probation.Lasts(r.e.host.Clock.Wall())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	stats = r.stats
@@ -362,6 +365,8 @@ func (r *runner) status() (state string, stats entity.Stats, instance streams.St
 		return "ERROR", stats, instance
 	case r.paused:
 		return "PAUSED", stats, instance
+	case crashing:
+		return "ERROR", stats, instance
 	}
 	return "RUNNING", stats, instance
 }

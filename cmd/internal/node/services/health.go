@@ -39,17 +39,26 @@ func (c *child) takeHealth(line string) bool {
 	return true
 }
 
-func (c *child) setExit(err error) {
+func (c *child) setExit(err error, uptime time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.health.Exit = err.Error()
+	if c.crashCause != "" {
+		c.health.Exit += ", because " + c.crashCause
+	}
+	c.crashes = c.crashes.after(c.crashCause, uptime)
+	c.crashCause = ""
 }
 
 // Health returns the newest report of each service.
 func (c *Supervisor) Health(node int32) (all []healthapi.Service) {
+	now := time.Now().UnixMilli()
 	for _, one := range c.all {
 		one.mu.Lock()
 		report := one.health
+		if one.probation.Lasts(now) {
+			report.Exit = one.probation.Cause
+		}
 		if one.reported.IsZero() {
 			report.Unready = "starting"
 		} else {

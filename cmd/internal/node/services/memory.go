@@ -90,6 +90,7 @@ func (c *Supervisor) checkMemory(limit int64) (unused int64) {
 	i := c.budget.Victim(limit, node, used)
 	if i >= 0 && running[i].process.CompareAndSwap(processes[i], nil) { // its memory no longer counts
 		c.log.Warn("killing a service, because the node and its services are running out of memory", "service", running[i].name, "uses", used[i], "node_uses", node, "limit", limit)
+		running[i].noteCrash(outOfMemory)
 		_ = processes[i].Kill() // it may have exited
 	}
 	return unused

@@ -125,6 +125,7 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 		Told:       p.Ready, Getenv: p.Getenv, Audit: record, Sibling: p.siblings.url,
 		ReportToParent:  p.reportToParent(),
 		ReportToCluster: !p.Unlisted,
+		Probation:       parseProbation(p.Getenv(probationVariable)),
 	}
 	if profiler != nil {
 		edges.Profiler = profiler

@@ -78,6 +78,10 @@ type child struct {
 
 	health   healthapi.Service
 	reported time.Time // when health arrived
+
+	crashCause string // of the current process; empty unless it is crashing
+	crashes    crashes
+	probation  service.Probation
 }
 
 func (c *child) setState(format string, args ...any) {
@@ -210,7 +214,7 @@ func (c *Supervisor) supervise(one *child, node *Login) {
 		}
 		c.log.Warn("a service exited", "service", one.name, "error", err, "again_in", delay)
 		c.exits.WithLabelValues(one.name).Inc()
-		one.setExit(err)
+		one.setExit(err, time.Since(started))
 		one.setState("exited (%v), restarting in %s", err, delay)
 		select {
 		case <-c.stopping:
@@ -242,6 +246,7 @@ func (c *Supervisor) run(one *child, node *Login) error {
 	args := slices.Insert(slices.Clone(one.args), 1, strings.Fields(def.Subcommand)...)
 	cmd := exec.Command(program, append(args, "--brokers", broker)...)
 	cmd.Env = slices.Concat(os.Environ(), []string{childVariable + "=1"}, c.memoryVariables())
+	cmd.Env = append(cmd.Env, formatProbation(one.beginProbation(time.Now())))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // only the parent receives the terminal's interrupt, and it stops the children first
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -258,7 +263,10 @@ func (c *Supervisor) run(one *child, node *Login) error {
 		fmt.Fprintln(c.out, line)
 	}}
 	cmd.Stdout = out
-	cmd.Stderr = &lineWriter{each: func(line string) { fmt.Fprintf(c.errs, "%s: %s\n", one.name, line) }}
+	cmd.Stderr = &lineWriter{each: func(line string) {
+		one.noteCrash(crashCauseOf(line))
+		fmt.Fprintf(c.errs, "%s: %s\n", one.name, line)
+	}}
 	cmd.WaitDelay = stopTimeout
 	if err := cmd.Start(); err != nil {
 		return errors.Join(err, stdin.Close())
