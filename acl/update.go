@@ -38,7 +38,8 @@ func (c *Rules) With(added, removed []Rule) *Rules {
 func changesOf(list []Rule, removed bool) (changes []change) {
 	for _, r := range list {
 		principal, ok := ParsePrincipal(r.Principal)
-		if ok && r.Resource > AnyResource && r.Resource <= UserResource { // no request matches an ACL of a newer version
+		// No request matches an ACL of a newer version.
+		if ok && r.Resource > AnyResource && r.Resource <= UserResource {
 			changes = append(changes, change{&r, principal, removed})
 		}
 	}

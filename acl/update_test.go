@@ -64,7 +64,8 @@ func TestChangesLeaveEarlierSetsAsTheyWere(t *testing.T) {
 			for _, topic := range append(names, "abcd", "c") {
 				for _, host := range []string{"192.0.2.1", "192.0.2.2"} {
 					who, want := Caller{Principal: User("x"), Host: host}, decide(lists[i], "x", host, topic)
-					if a.Allowed(who, Read, Topic, topic) != want || a.Explain(who, Read, Topic, topic).Allowed != want {
+					explained := a.Explain(who, Read, Topic, topic).Allowed
+					if a.Allowed(who, Read, Topic, topic) != want || explained != want {
 						t.Fatalf("%s from %s under %v: want %v", topic, host, lists[i], want)
 					}
 				}

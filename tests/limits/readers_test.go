@@ -34,9 +34,11 @@ func readerDimensions() (all []dimension) {
 	}
 	for _, shape := range shapes {
 		write := func(s *site, size int) { shape.of(size).write(s) }
+		sink := func(s *site, size int) { shape.of(size).sink(s) }
+		scan := func(s *site, size int) { shape.of(size).scan(s) }
 		all = append(all,
-			dimension{shape.name, []string{"connect"}, shape.usual, write, func(s *site, n int) { shape.of(n).sink(s) }},
-			dimension{shape.name, []string{"sql"}, shape.usual, write, func(s *site, n int) { shape.of(n).scan(s) }})
+			dimension{shape.name, []string{"connect"}, shape.usual, write, sink},
+			dimension{shape.name, []string{"sql"}, shape.usual, write, scan})
 	}
 	return all
 }
@@ -96,7 +98,8 @@ func (b backlog) scan(s *site) {
 		query := map[string]string{"ksql": "SELECT id FROM orders WHERE id = 10005;"}
 		err := s.try(http.MethodPost, s.url["sql"]+"/query", query, &rows)
 		if got, want := bytes.Count(rows, []byte("[10005]")), b.partitions*b.batches; err == nil && got != want {
-			return fmt.Errorf("got %d rows, want %d; the response ends with %s", got, want, rows[max(0, len(rows)-300):])
+			end := rows[max(0, len(rows)-300):]
+			return fmt.Errorf("got %d rows, want %d; the response ends with %s", got, want, end)
 		}
 		return err
 	})

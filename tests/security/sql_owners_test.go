@@ -121,7 +121,10 @@ func TestQueryPausesWhileItsOwnerHasNoAccess(t *testing.T) {
 	o.mustSQL("root", "REASSIGN OWNED BY 'bob' TO 'carol';")
 	o.await("SELECT * FROM copied;", "[333]")
 
-	o.moldau("user", "remove", "carol", "--remove-acls", "--reassign-queries", "root", "--sql", o.url)
+	o.moldau("user", "copy", "carol", "dave", "--sql", o.url)
+	o.await("EXPLAIN CSAS_COPIED_1;", `"owner":"dave"`)
+
+	o.moldau("user", "remove", "dave", "--remove-acls", "--reassign-queries", "root", "--sql", o.url)
 	o.mustSQL("root", "INSERT INTO salaries VALUES (444);")
 	o.await("EXPLAIN CSAS_COPIED_1;", `"owner":"root"`, `"state":"RUNNING"`)
 	o.await("SELECT * FROM copied;", "[444]")

@@ -21,7 +21,7 @@ func Disorder(c *catalog.Catalog, q *Query) *sqlerr.Error {
 				Suggest("write the chain as one query, with a subquery for each step and UNION ALL for INSERT INTO")
 		}
 	}
-	for _, s := range lookups(q.Root) {
+	for _, s := range joinedTables(q.Root) {
 		if len(writersOf(c, s)) > 0 {
 			const problem = "a query writes %s, so its backlog can make a stream join outdated rows"
 			return sqlerr.New(sqlerr.JoinKind, nil, problem, s.Name).
@@ -31,8 +31,8 @@ func Disorder(c *catalog.Catalog, q *Query) *sqlerr.Error {
 	return nil
 }
 
-// lookups returns the sources of the tables that a stream joins.
-func lookups(root Node) (sources []*catalog.Source) {
+// joinedTables returns the sources of the tables that a stream joins.
+func joinedTables(root Node) (sources []*catalog.Source) {
 	Walk(root, func(n Node) {
 		if join, ok := n.(*Join); ok && join.Method == StreamTable {
 			Walk(join.Right, func(n Node) {

@@ -17,6 +17,8 @@ type Client struct {
 	Truststore string
 	// TruststoreType is PEM, JKS or PKCS12.
 	TruststoreType string
+	// Certificates holds the CA certificates in PEM format, instead of a Truststore.
+	Certificates string
 	// Registries is a comma-separated list of URLs. It may be empty.
 	Registries string
 }
@@ -37,6 +39,11 @@ sasl.mechanism=%s
 sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="%[1]s" password="%[5]s";
 `, c.User, c.Brokers, c.protocol(), c.Mechanism, c.Password)
 	truststore := func(prefix string) {
+		if c.Certificates != "" {
+			escaped := strings.NewReplacer(`\`, `\\`, "\r", "", "\n", `\n`).Replace(c.Certificates)
+			text = fmt.Appendf(text, "%sssl.truststore.type=PEM\n", prefix)
+			text = fmt.Appendf(text, "%sssl.truststore.certificates=%s\n", prefix, escaped)
+		}
 		if c.Truststore != "" {
 			text = fmt.Appendf(text, "%sssl.truststore.type=%s\n%[1]sssl.truststore.location=%[3]s\n", prefix, c.TruststoreType, strings.ReplaceAll(c.Truststore, `\`, `\\`))
 		}
@@ -61,6 +68,8 @@ sasl.username=%[1]s
 sasl.password=%[5]s
 `, c.User, c.Brokers, c.protocol(), c.Mechanism, c.Password)
 	switch {
+	case c.Certificates != "":
+		text = append(text, "# Save the cluster's CA certificate in a file, and name it in ssl.ca.location.\n"...)
 	case c.Truststore == "":
 	case c.TruststoreType == "PEM":
 		text = fmt.Appendf(text, "ssl.ca.location=%s\n", c.Truststore)

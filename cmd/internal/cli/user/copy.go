@@ -14,6 +14,7 @@ import (
 type copying struct {
 	newUser
 	from, to string
+	sql      *sqlServer
 }
 
 func copyCommand(a *clikit.App) *cobra.Command {
@@ -22,7 +23,7 @@ func copyCommand(a *clikit.App) *cobra.Command {
 		Use: "copy OLD NEW", Args: cobra.ExactArgs(2),
 		Short: "Create a second user with the same rights, to rotate a password",
 		Long: `Create the user NEW with a random password and with the ACLs, quotas and tenant of OLD,
-and print its client file.
+and print its client file. NEW also becomes the owner of the persistent queries of OLD.
 
 A user has only one password. To rotate it without downtime, copy the user, give the new
 client file to the applications, and then run 'moldau user remove OLD --remove-acls'.
@@ -39,6 +40,7 @@ Consumer groups keep their offsets, because they do not belong to a user.`,
 		},
 	}
 	o.addFlags(c)
+	o.sql = sqlFlag(a, c)
 	return c
 }
 
@@ -58,7 +60,27 @@ func (o *copying) run(ctx context.Context, a *clikit.App, client *admin.Client) 
 	if err != nil {
 		return err
 	}
-	return o.print(a, o.to, "the rights of "+o.from, text)
+	err = o.print(a, o.to, "the rights of "+o.from, text)
+	if err != nil {
+		return err
+	}
+	o.moveQueries(ctx, a, client)
+	return nil
+}
+
+// moveQueries only warns of a failure, because the user exists, and its removal lists the queries again.
+func (o *copying) moveQueries(ctx context.Context, a *clikit.App, client *admin.Client) {
+	queries, err := o.sql.queriesOf(ctx, client, o.from)
+	if err == nil && len(queries) > 0 {
+		err = o.sql.reassign(ctx, client, o.from, o.to)
+	}
+	switch {
+	case err != nil:
+		const text = "warning: the queries keep their owner, so pass --reassign-queries %s to the removal: %s\n"
+		fmt.Fprintf(a.Err, text, o.to, clikit.Printable(err.Error()))
+	case len(queries) > 0:
+		printList(a, o.to+" now owns these persistent queries:", queries)
+	}
 }
 
 // inspect returns the rights of the new user, or the reason why it cannot be created.

@@ -143,7 +143,11 @@ func describeConnection(ctx context.Context, a *clikit.App, client *admin.Client
 		}
 	}
 	c.Registries = strings.Join(registries, ",")
-	if !c.TLS || own["ssl.truststore.location"] == "" {
+	if !c.TLS {
+		return c, nil
+	}
+	if own["ssl.truststore.location"] == "" {
+		c.Certificates = own["ssl.truststore.certificates"]
 		return c, nil
 	}
 	if c.Truststore, err = filepath.Abs(own["ssl.truststore.location"]); err != nil {

@@ -111,7 +111,8 @@ func fetch(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, offs
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return got, 0, errors.Join(errors.New("the response has no partition"), kerr.ErrorForCode(resp.ErrorCode))
 	}
-	parsed := fetchlimit.Parse(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: Topic}, &resp.Topics[0].Partitions[0])
+	at := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: Topic}
+	parsed := fetchlimit.Parse(at, &resp.Topics[0].Partitions[0])
 	got, next = parsed.FetchPartition, parsed.Next
 	if got.Err == nil && next <= offset && offset < got.HighWatermark {
 		return got, 0, fmt.Errorf("no batch at offset %d", offset)
