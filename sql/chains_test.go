@@ -2,9 +2,11 @@ package sql_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/sql/internal/command"
+	"github.com/moldau/moldau/sql/internal/setting"
 )
 
 const (
@@ -40,13 +42,42 @@ func TestChainThatCanReorderIsRejected(t *testing.T) {
 	s.run("SHOW QUERIES;", outOfOrder)
 }
 
-func TestSecondWriterCannotReorderTheInputOfAWindow(t *testing.T) {
+// The query before it can stop, and its source can gain partitions.
+func TestChainOverOnePartitionIsRejected(t *testing.T) {
 	s := newCluster(t).start()
-	s.run(oneWay + "CREATE STREAM moved AS SELECT * FROM clicks PARTITION BY n;")
-	lacks(t, s.run("CREATE TABLE counts"+fmt.Sprintf(perMinute, "moved")), outOfOrder) // one partition keeps its order
-	const insert = "INSERT INTO moved SELECT * FROM clicks PARTITION BY n;"
+	s.run(oneWay + "CREATE STREAM kept AS SELECT * FROM clicks;")
+	s.rejects("CREATE TABLE counts"+fmt.Sprintf(perMinute, "kept"), outOfOrder)
+}
+
+func TestNewWriterCannotDelayTheInputOfAWindow(t *testing.T) {
+	s := newCluster(t).start()
+	s.run(oneWay + "CREATE STREAM more (page STRING KEY, n INT) WITH (KAFKA_TOPIC='more', VALUE_FORMAT='JSON', " +
+		"PARTITIONS=1);")
+	lacks(t, s.run("CREATE TABLE counts"+fmt.Sprintf(perMinute, "clicks")), outOfOrder)
+	const insert = "INSERT INTO clicks SELECT * FROM more;"
 	s.rejects(insert, "the input records of a running query", outOfOrder)
 	s.run(uncheckedChains+";"+insert, outOfOrder)
+}
+
+func TestQueriesBehindAStoppedQueryWarn(t *testing.T) {
+	c := newCluster(t)
+	s := c.start()
+	s.run(oneWay + `CREATE STREAM kept AS SELECT * FROM clicks;
+		CREATE TABLE sums AS SELECT page, SUM(n) AS n FROM kept GROUP BY page;`)
+	c.write("clicks", "a", `{"n":1}`)
+	s.awaitRows("SELECT n FROM sums;", "[1]")
+	c.write("clicks", "a", "no JSON")
+	for query, want := range map[string]string{
+		"SELECT SUM(n) FROM kept;": "KEPT may be outdated: its query CSAS_KEPT_1 has failed",
+		"SELECT SUM(n) FROM sums;": "SUMS may be outdated: a query that computes its input has stopped",
+		"SELECT n FROM sums;":      "SUMS may be outdated: a query that computes its input has stopped",
+	} {
+		await(t, want, func() (string, bool) {
+			inline := object{setting.InlineWarnings: true}
+			_, got := s.post("/query", typeV1, object{"ksql": query, "streamsProperties": inline})
+			return got, strings.Contains(got, want)
+		})
+	}
 }
 
 func TestStoredChainContinuesWithAWarning(t *testing.T) {

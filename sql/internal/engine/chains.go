@@ -21,7 +21,7 @@ func (s *state) checkChains(c change, settings setting.Values) (warnings []strin
 			continue
 		}
 		if q.ID != c.Query.ID { // the caller may not be allowed to describe that query or its sources
-			disorder.Message = "this query can write the input records of a running query out of order, " +
+			disorder.Message = "this query would write the input records of a running query, " +
 				"so its backlog can make them late for a window or a join"
 		}
 		if !accepts {

@@ -106,28 +106,14 @@ func (q *Query) pull(ctx context.Context, sink Sink) error {
 			return err
 		}
 	}
-	stopped := p.stopped(ctx) // a query that fails repeatedly serves its state between two failures
+	// A query that fails repeatedly serves its state between two failures.
+	stopped := p.e.stopped(ctx, p.app)
 	if stopped != nil {
 		q.warner.relay(fmt.Sprintf("the table %s may be outdated: %v", p.plan.Pull.Source.Name, stopped))
+	} else {
+		q.warnOfOutdated(ctx)
 	}
 	return p.start()
-}
-
-// stopped returns the failure from which the query that holds the state has not recovered, or nil.
-func (p *pull) stopped(ctx context.Context) error {
-	r := p.e.runner(p.app)
-	if r == nil || r.failure() == nil {
-		return nil
-	}
-	r.status() // notices a recovery; it is too expensive for every lookup
-	cause := r.failure()
-	if cause == nil {
-		return nil
-	}
-	if p.e.require(ctx, opRead, topicsOf(r.plan.Sources)...) != nil { // errors can quote records
-		return errorf(Unavailable, "its query %s has failed; EXPLAIN shows the cause to readers of its sources", r.id)
-	}
-	return errorf(Unavailable, "its query %s has failed: %v", r.id, cause)
 }
 
 // partitions returns the partitions that the query reads, in the order of its keys.
@@ -182,7 +168,7 @@ func (p *pull) retry(ctx context.Context, step func(*streams.App, streams.Placem
 			return err
 		}
 		if p.rows > rows || p.e.life.Err() != nil || clock.Mono().Sub(began) >= p.settings.Millis(setting.PullTimeout) || !clock.Sleep(pause, ctx.Done()) {
-			err = cmp.Or(p.stopped(ctx), err)
+			err = cmp.Or(p.e.stopped(ctx, p.app), err)
 			return fmt.Errorf("the table %s is unavailable: %w", p.plan.Pull.Source.Name, err)
 		}
 	}

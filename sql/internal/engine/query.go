@@ -239,6 +239,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	for _, caveat := range caveats(q.plan, env.Rules) {
 		q.warner.relay(caveat)
 	}
+	q.warnOfOutdated(ctx)
 	t, err := exec.Transient(q.plan, env, func(out exec.Output) {
 		if ctx.Err() != nil {
 			return

@@ -7,15 +7,16 @@ import (
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )
 
-// Watermarks do not cross a topic. A query that merges partitions writes its results out of order by as much as one
-// partition was ahead of another. No grace period covers that, because a backlog can have any length.
+// Watermarks do not cross a topic. A query can write its results out of order by as much as one partition was ahead of
+// another, and its topic looks idle while it has stopped. No grace period covers that, because a backlog can have any
+// length. A single partition is no exception, because a topic can grow.
 
 // Disorder returns the reason why the backlog of another query can change the results of a query, or nil. It does not
 // name the other query, which the caller may not be allowed to describe.
 func Disorder(c *catalog.Catalog, q *Query) *sqlerr.Error {
 	for _, s := range timedStreams(q.Root) {
-		if isReordered(c, s, map[string]bool{}) {
-			const problem = "a query can write the records of %s out of order, " +
+		if len(writersOf(c, s)) > 0 {
+			const problem = "a query writes the records of %s, " +
 				"so its backlog can make them late for a window or a join"
 			return sqlerr.New(sqlerr.Window, nil, problem, s.Name).
 				Suggest("write the chain as one query, with a subquery for each step and UNION ALL for INSERT INTO")
@@ -76,37 +77,4 @@ func timedStreams(root Node) (streams []*catalog.Source) {
 		}
 	})
 	return streams
-}
-
-// isReordered reports whether queries can write the topic of a source out of order. seen holds the topics that were
-// checked.
-func isReordered(c *catalog.Catalog, s *catalog.Source, seen map[string]bool) bool {
-	writers := writersOf(c, s)
-	if len(writers) == 0 || seen[s.Topic] {
-		return false
-	}
-	seen[s.Topic] = true
-	if len(writers) > 1 || writers[0].Kind == catalog.Insert { // the stream of INSERT INTO can have other producers
-		return true
-	}
-	input := onlyInput(Of(writers[0]))
-	return input == nil || isReordered(c, input, seen)
-}
-
-// onlyInput returns the source whose only partition determines the order of a query's results, or nil. Even a filter
-// merges partitions, if the producers of its source do not use Java's partitioner.
-func onlyInput(q *Query) (input *catalog.Source) {
-	for _, s := range q.Sources {
-		isLookup := s.Kind == catalog.Table && q.Sink.Kind == catalog.Stream
-		switch {
-		case q.topics[s.Topic].Partitions > 1:
-			return nil
-		case isLookup:
-		case input != nil && input.Topic != s.Topic:
-			return nil
-		default:
-			input = s
-		}
-	}
-	return input
 }
