@@ -88,6 +88,13 @@ func TestInsertDoesNotAlterARow(t *testing.T) {
 	}
 }
 
+func TestInsertDoesNotOmitAField(t *testing.T) {
+	s := newCluster(t).start()
+	s.run("CREATE STREAM points (p ARRAY<STRUCT<x INT>>) WITH (KAFKA_TOPIC='p', VALUE_FORMAT='JSON', PARTITIONS=1);")
+	s.rejects("INSERT INTO points VALUES (ARRAY[STRUCT(x := 1, y := 2)]);", "has no field Y")
+	s.run("INSERT INTO points VALUES (ARRAY[STRUCT(x := 1)]);")
+}
+
 func TestPullQueryOmitsASkippedRow(t *testing.T) {
 	s := startWithNulls(t)
 	s.run("CREATE TABLE latest (k STRING PRIMARY KEY, g STRING, n INT) " +

@@ -1,6 +1,8 @@
 package expr
 
 import (
+	"slices"
+
 	"github.com/moldau/moldau/internal/java/timefmt"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/function"
@@ -38,6 +40,9 @@ func Value(e ast.Expr, to *types.Type, s Scope) (row.Value, error) {
 	if err != nil {
 		return row.Null, sqlerr.New(sqlerr.TypeMismatch, e, "%v", err)
 	}
+	if field := surplusField(checked.Type, to); field != "" && s.Standard {
+		return row.Null, sqlerr.New(sqlerr.TypeMismatch, e, "the type %s has no field %s", to, ast.QuoteName(field))
+	}
 	assign := converterWith(checked.Type, to, scalarAssignment)
 	if v.IsNull() {
 		return v, nil
@@ -49,6 +54,26 @@ func Value(e ast.Expr, to *types.Type, s Scope) (row.Value, error) {
 		return row.Null, sqlerr.New(sqlerr.TypeMismatch, e, "%v", err)
 	}
 	return v, nil
+}
+
+// surplusField returns the name of a field, at any depth, that a conversion would omit. It returns "" if there is none.
+func surplusField(from, to *types.Type) string {
+	if from.Kind != to.Kind {
+		return ""
+	}
+	if from.Elem != nil {
+		return surplusField(from.Elem, to.Elem)
+	}
+	for _, f := range from.Fields {
+		i := slices.IndexFunc(to.Fields, func(other types.Field) bool { return other.Name == f.Name })
+		if i < 0 {
+			return f.Name
+		}
+		if name := surplusField(f.Type, to.Fields[i].Type); name != "" {
+			return name
+		}
+	}
+	return ""
 }
 
 func scalarAssignment(from, to *types.Type) conversion {
