@@ -182,6 +182,9 @@ func addRule(r *request) (any, error) {
 // request confirms that.
 func (r *request) checkNewACLs(rules []acl.Rule) error {
 	err := rulecheck.ACLs(rules)
+	if err == nil {
+		err = r.admin().CheckDenials(r.Context(), rules)
+	}
 	if err != nil {
 		return badRequest(err.Error())
 	}

@@ -9,12 +9,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/httpclient/sqlclient"
 	"github.com/moldau/moldau/internal/security/rulecheck"
 )
 
 // confirms reports whether a query parameter confirms a change that is rejected by default.
 func (r *request) confirms(parameter string) bool { return r.URL.Query().Get(parameter) == "true" }
+
+// inheritance describes all that a new user would get from an earlier one with its name.
+func (r *request) inheritance(name string, access admin.UserAccess) []string {
+	lines := access.Lines()
+	queries, _ := r.queriesOf(name) // a SQL server that fails must not prevent the management of users
+	for _, id := range queries {
+		lines = append(lines, "owner of the persistent query "+id)
+	}
+	return orEmpty(lines)
+}
 
 // userAccess returns what a dialog shows before it creates or deletes a user.
 func userAccess(r *request) (any, error) {
@@ -25,13 +36,15 @@ func userAccess(r *request) (any, error) {
 	}
 	isLast, err := r.admin().IsLastAdministrator(r.Context(), name, callerName(r.Context()))
 	return map[string]any{
-		"access": orEmpty(access.Lines()), "removable": orEmpty(access.Removable()), "lastAdministrator": isLast,
-		"invalidName": errorText(rulecheck.UserName(name)),
+		"access": r.inheritance(name, access), "removable": orEmpty(access.Removable()),
+		"lastAdministrator": isLast, "invalidName": errorText(rulecheck.UserName(name)),
 	}, err
 }
 
 // userQueries returns the persistent queries that pause if a user is deleted.
-func userQueries(r *request) (any, error) {
+func userQueries(r *request) (any, error) { return r.queriesOf(r.URL.Query().Get("name")) }
+
+func (r *request) queriesOf(name string) ([]string, error) {
 	var catalog sqlclient.Catalog
 	if r.cluster.SQL != nil {
 		body, err := r.callSQL(http.MethodGet, sqlclient.CatalogPath, nil)
@@ -43,7 +56,7 @@ func userQueries(r *request) (any, error) {
 			return nil, fmt.Errorf("cannot decode the response of the SQL server: %w", err)
 		}
 	}
-	return orEmpty(catalog.OwnedBy(r.URL.Query().Get("name"))), nil
+	return orEmpty(catalog.OwnedBy(name)), nil
 }
 
 func setUser(r *request) (any, error) {
@@ -74,10 +87,14 @@ func (r *request) checkNewUser(name string) error {
 		return badRequest(err.Error())
 	}
 	access, err := r.admin().AccessOf(r.Context(), name)
-	if err != nil || len(access.Lines()) == 0 || r.confirms("keep-acls") {
+	if err != nil || r.confirms("keep-acls") {
 		return err
 	}
-	return httpError{http.StatusConflict, "the new user would inherit: " + strings.Join(access.Lines(), "; ")}
+	inherited := r.inheritance(name, access)
+	if len(inherited) == 0 {
+		return nil
+	}
+	return httpError{http.StatusConflict, "the new user would inherit: " + strings.Join(inherited, "; ")}
 }
 
 // removeUser deletes the password first, because that ends the user's access.

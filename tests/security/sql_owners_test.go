@@ -96,6 +96,10 @@ func TestQueryPausesWhileItsOwnerHasNoAccess(t *testing.T) {
 	o.mustSQL("root", "INSERT INTO salaries VALUES (111);")
 	o.await("SELECT * FROM copied;", "[111]")
 
+	out, err := o.run(nil, "acl", "add", "--deny", "root", "--operation", "read", "--topic", "salaries")
+	if err == nil || !strings.Contains(out, "no ACL applies to the super user") {
+		t.Errorf("the denial of a super user: %v: %s", err, out)
+	}
 	denial := []string{"--deny", "bob", "--operation", "read", "--topic", "salaries"}
 	o.moldau(append([]string{"acl", "add"}, denial...)...)
 	o.await("EXPLAIN CSAS_COPIED_1;", `"state":"PAUSED"`, `"owner":"bob"`, "may not read the topic salaries")
@@ -108,12 +112,18 @@ func TestQueryPausesWhileItsOwnerHasNoAccess(t *testing.T) {
 	o.moldau(append([]string{"acl", "remove"}, denial...)...)
 	o.await("SELECT * FROM copied;", "[222]")
 
-	out := o.moldau("user", "remove", "bob", "--sql", o.url) // keeps the ACLs
+	out = o.moldau("user", "remove", "bob", "--sql", o.url) // keeps the ACLs
 	if !strings.Contains(out, "CSAS_COPIED_1") || !strings.Contains(out, "CTAS_TOTAL_2") {
 		t.Errorf("the removal does not list the queries: %s", out)
 	}
 	o.await("EXPLAIN CSAS_COPIED_1;", `"state":"PAUSED"`, "the user bob does not exist")
 	o.checkNotCopied("333")
+
+	o.moldau("user", "remove", "bob", "--remove-acls")
+	out, err = o.run(nil, "user", "create", "bob", "--consume", "salaries", "--sql", o.url)
+	if err == nil || !strings.Contains(out, "CSAS_COPIED_1") {
+		t.Errorf("a new user inherits the queries unseen: %v: %s", err, out)
+	}
 
 	o.setUser("carol", passwordOf("carol"))
 	o.rejects("root", "REASSIGN OWNED BY 'bob' TO 'carol';", "carol may not read the topic salaries")

@@ -32,13 +32,6 @@ func (a *api) masked(r *http.Request, body any) (any, error) {
 	if administers && r.URL.Query().Get(connectclient.SecretsParameter) == connectclient.ShowSecrets {
 		return body, nil
 	}
-	if administers {
-		var text strings.Builder
-		e := json.NewEncoder(&text)
-		e.SetEscapeHTML(false)
-		err := e.Encode(body)
-		return json.RawMessage(redact.URLs(text.String())), err
-	}
 	text, err := json.Marshal(body)
 	if err != nil {
 		return nil, err
@@ -47,7 +40,15 @@ func (a *api) masked(r *http.Request, body any) (any, error) {
 	d.UseNumber() // offsets can exceed the precision of a float
 	var tree any
 	err = d.Decode(&tree)
-	return a.masker().mask("", tree), err
+	if err != nil || !administers {
+		return a.masker().mask("", tree), err
+	}
+	before, _ := json.Marshal(tree) // decoded JSON has a JSON form
+	after, _ := json.Marshal(masker{onlyURLs: true}.mask("", tree))
+	if bytes.Equal(before, after) { // keeps Kafka Connect's order of the members
+		return body, nil
+	}
+	return tree, nil
 }
 
 // unmasked restores the secrets in the URLs that an administrator has received masked and sends back unchanged.
@@ -60,14 +61,14 @@ func (a *api) unmasked(ctx context.Context, name string, config map[string]strin
 	for _, key := range sdk.SortedKeys(config) {
 		// A mask counts only in the place of a URL's secret.
 		withSecret := strings.ReplaceAll(config[key], redact.Mask, "secret")
-		if withSecret == config[key] || config[key] == stored[key] || redact.URLs(withSecret) == withSecret {
+		if withSecret == config[key] || config[key] == stored[key] || redact.Value(withSecret) == withSecret {
 			continue
 		}
 		administers, err := a.access.Administers(ctx)
 		if err != nil {
 			return err
 		}
-		if !administers || redact.URLs(stored[key]) != config[key] {
+		if !administers || redact.Value(stored[key]) != config[key] {
 			return errRepeatSecret(key)
 		}
 		config[key] = stored[key]
@@ -89,6 +90,7 @@ func (a *api) masker() (m masker) {
 // masker masks the secrets in decoded JSON.
 type masker struct {
 	passwords []string // the properties that connectors declare as passwords
+	onlyURLs  bool
 }
 
 // onlyReference matches a value that is a reference to a secret, and thus not a secret.
@@ -111,13 +113,17 @@ func (m masker) mask(name string, value any) any {
 	case string:
 		switch {
 		case v == "", onlyReference.MatchString(v):
+		case m.onlyURLs:
+			return redact.Value(v)
 		case redact.IsSecretName(name), slices.Contains(m.passwords, name):
 			return redact.Mask
 		case slices.Contains(headerProperties, name) && strings.Contains(v, ":"):
 			first, _, _ := strings.Cut(v, ":")
 			return first + ":" + redact.Mask
 		case name != "" && name != "name" && name != "connector" && name != "documentation":
-			return redact.Text(redact.URLs(v))
+			return redact.Text(redact.Value(v))
+		case name == "": // such as a message of a validation
+			return redact.URLs(v)
 		}
 	}
 	return value

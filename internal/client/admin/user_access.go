@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -145,4 +146,24 @@ func (c *Client) IsLastAdministrator(ctx context.Context, name, caller string) (
 
 func isOtherPerson(u User, than string) bool {
 	return u.User != than && !strings.HasPrefix(u.User, rulecheck.ReservedPrefix)
+}
+
+// CheckDenials returns an error for the denial of a super user, to whom no ACL applies. If the cluster does not show
+// its super users, it returns nil.
+func (c *Client) CheckDenials(ctx context.Context, rules []acl.Rule) error {
+	isDenial := func(r acl.Rule) bool { return r.Permission == acl.Deny }
+	if !slices.ContainsFunc(rules, isDenial) {
+		return nil
+	}
+	authorizer, err := c.Authorizer(ctx, nil)
+	if err != nil {
+		return nil // the creation of the ACLs reports a cluster that fails
+	}
+	for _, r := range rules {
+		who, _ := acl.ParsePrincipal(r.Principal)
+		if isDenial(r) && slices.Contains(authorizer.SuperUsers, who) {
+			return fmt.Errorf("no ACL applies to the super user %s: remove it from super.users on all nodes", who)
+		}
+	}
+	return nil
 }

@@ -7,17 +7,24 @@ import (
 
 const hostAndPort = `(\[[^\]]*\]|\$\{[^}]*\}|[^:,;]*)(:(\d*|\$\{[^}]*\}))?`
 
+// secretParameters matches further names in a query. Elsewhere, these words rarely precede a secret.
+const secretParameters = `sig|code|(?:[\w.-]*[-_.]|private|subscription)?key|` +
+	`(?:[\w.-]*[-_.])?(?:auth|pass|passphrase|jwt|credentials?)`
+
 var (
 	// urlInText ends at a backslash, so that a masked JSON string or log line remains valid.
-	urlInText = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9+.:-]*://[^\s"\\]+`)
+	urlInText = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9+.:-]*://[^\s"\\]+|jdbc:\w+:[^\s"\\]+`)
+	// wholeURL matches the start of a value that is one URL, or a list of them.
+	wholeURL = regexp.MustCompile(`^\s*([a-zA-Z][a-zA-Z0-9+.:-]*://|jdbc:)`)
 	// nextURL separates the elements of a list.
-	nextURL = regexp.MustCompile(`,[a-zA-Z][a-zA-Z0-9+.-]*://`)
+	nextURL = regexp.MustCompile(`,\s*[a-zA-Z][a-zA-Z0-9+.-]*://`)
 	// hostsOnly matches an authority without credentials. Any other one has a password with a slash.
 	hostsOnly = regexp.MustCompile(`^` + hostAndPort + `(,` + hostAndPort + `)*(;.*)?$`)
 	// tokenScheme matches the schemes whose user name is a secret if there is no password.
 	tokenScheme = regexp.MustCompile(`(?i)^(http|ws|redis)`)
 	// parameter has one alternative for queries, and one for the lists of JDBC and Azure.
-	parameter = regexp.MustCompile(`(?i)([?&](?:[\w.-]*(?:` + secretWords + `)|key|sig|code)=)([^&]+)|` +
+	parameter = regexp.MustCompile(`(?i)` +
+		`([?&](?:[\w.-]*(?:` + secretWords + `)|` + secretParameters + `)=)([^&]+)|` +
 		`(;[\w.-]*(?:` + secretWords + `)=)([^;]+)`)
 	reference = regexp.MustCompile(`^\$\{[^}]*\}$`)
 )
@@ -26,10 +33,19 @@ var (
 // nothing else, so it suits log lines and values that must remain usable. A reference such as
 // ${env:PASSWORD} is not a secret.
 func URLs(text string) string {
-	if !strings.Contains(text, "://") {
+	if !strings.Contains(text, "://") && !strings.Contains(text, "jdbc:") {
 		return text
 	}
 	return urlInText.ReplaceAllStringFunc(text, maskList)
+}
+
+// Value is like URLs for the value of a property. If that is a URL, its secrets can have spaces, quotes and
+// backslashes, because the drivers accept them.
+func Value(value string) string {
+	if wholeURL.MatchString(value) {
+		return maskList(value)
+	}
+	return URLs(value)
 }
 
 func maskList(list string) string {
@@ -40,7 +56,10 @@ func maskList(list string) string {
 }
 
 func maskURL(address string) string {
-	scheme, rest, _ := strings.Cut(address, "://")
+	scheme, rest, hasAuthority := strings.Cut(address, "://")
+	if !hasAuthority || strings.Contains(scheme, "?") {
+		return maskParameters(address)
+	}
 	authority := rest[:authorityLength(rest)]
 	at := strings.LastIndexByte(authority, '@')
 	if at < 0 && !hostsOnly.MatchString(authority) {
@@ -49,7 +68,11 @@ func maskURL(address string) string {
 	if at >= 0 {
 		rest = maskUserInfo(scheme, rest[:at]) + rest[at:]
 	}
-	return scheme + "://" + parameter.ReplaceAllStringFunc(rest, func(pair string) string {
+	return scheme + "://" + maskParameters(rest)
+}
+
+func maskParameters(rest string) string {
+	return parameter.ReplaceAllStringFunc(rest, func(pair string) string {
 		name, value, _ := strings.Cut(pair, "=")
 		return name + "=" + maskSecret(value)
 	})

@@ -19,14 +19,32 @@ func TestURLs(t *testing.T) {
 		"http://${env:USER}:<s3cret>@host", "http://ann:${file:/etc/a:b}@host/?token=${env:TOKEN}",
 		"http://host:8080/users/ann@example.com", "http://[::1]:1/a@b", "abfss://box@account/path",
 		"postgres://ann@host/db", "SELECT * FROM t WHERE token=5 AND password = 'x'",
+		"jdbc:postgresql:db?user=ann&password=<s3cret>",
+		"http://host/?auth=<a>&pass=<b>&subscription-key=<c>&private_key=<d>&jwt=<e>&bypass=1&authSource=admin",
 	} {
-		var want strings.Builder
-		for i, part := range strings.FieldsFunc(pattern, func(r rune) bool { return r == '<' || r == '>' }) {
-			want.WriteString([]string{part, Mask}[i%2])
-		}
-		text := strings.NewReplacer("<", "", ">", "").Replace(pattern)
-		if got := URLs(text); got != want.String() || URLs(got) != got {
-			t.Errorf("URLs(%q) = %q, want %q", text, got, want.String())
-		}
+		checkMasks(t, URLs, pattern)
+	}
+}
+
+func TestValue(t *testing.T) {
+	for _, pattern := range []string{
+		"jdbc:postgresql://ann:<my s3cret>@host/db", `jdbc:postgresql://ann:<a"s3cret>@host/db`,
+		`jdbc:mysql://host/db?password=<my s3\cret>&ssl=true`, "jdbc:postgresql:db?password=<a://b c>",
+		"https://ann:<a b>@one, https://bob:<c d>@two", "see http://ann:<s3cret>@host and more", "jdbc:sqlite:/a b",
+	} {
+		checkMasks(t, Value, pattern)
+	}
+}
+
+// checkMasks expects masks in the places of the angle brackets.
+func checkMasks(t *testing.T, mask func(string) string, pattern string) {
+	t.Helper()
+	var want strings.Builder
+	for i, part := range strings.FieldsFunc(pattern, func(r rune) bool { return r == '<' || r == '>' }) {
+		want.WriteString([]string{part, Mask}[i%2])
+	}
+	text := strings.NewReplacer("<", "", ">", "").Replace(pattern)
+	if got := mask(text); got != want.String() || mask(got) != got {
+		t.Errorf("%q becomes %q, want %q", text, got, want.String())
 	}
 }

@@ -35,6 +35,9 @@ func ACL(r acl.Rule) error {
 	case isPadded(who.Name) || hasType(who.Name):
 		return fmt.Errorf("invalid principal %q: expected User:NAME or Group:NAME, without spaces around NAME",
 			r.Principal)
+	case isPatternOrList(who.Name):
+		return fmt.Errorf("invalid principal %q: ACLs have no patterns or lists, so use one ACL for each user, or *",
+			r.Principal)
 	case r.Host != acl.Everything && !acl.IsAddress(r.Host) && invalidRange != nil:
 		return fmt.Errorf("invalid host %q: must be an IP address, a range such as 10.0.0.0/24, or *", r.Host)
 	}
@@ -59,15 +62,37 @@ func resourceName(r acl.Rule) error {
 	return nil
 }
 
-// ACLs returns the first error of ACL.
+// ACLs returns the first error of ACL, or one for an operation that its resource does not have. A command with several
+// operations and resources combines all of them, so each operation and each type only needs one ACL that applies.
 func ACLs(rules []acl.Rule) error {
+	operations, types := map[acl.Operation]bool{}, map[acl.ResourceType]bool{}
 	for _, r := range rules {
 		err := ACL(r)
 		if err != nil {
 			return err
 		}
+		if hasOperation(r.Resource, r.Operation) {
+			operations[r.Operation] = true
+			types[r.Resource] = true
+		}
+	}
+	for _, r := range rules {
+		if !operations[r.Operation] || !types[r.Resource] {
+			return fmt.Errorf("the operation %s does not apply to the resource type %s, whose operations are %v",
+				r.Operation, r.Resource, acl.OperationsOf(r.Resource))
+		}
 	}
 	return nil
+}
+
+func hasOperation(t acl.ResourceType, op acl.Operation) bool {
+	deletesTopics := t == acl.Cluster && op == acl.Delete // as in Kafka, which does not list it either
+	return op == acl.All || deletesTopics || slices.Contains(acl.OperationsOf(t), op)
+}
+
+// isPatternOrList accepts the distinguished name of a certificate.
+func isPatternOrList(name string) bool {
+	return name != acl.Everything && strings.ContainsAny(name, "*,") && !strings.Contains(name, "=")
 }
 
 // QuotaName returns an error if a quota for the user or the client ID with a name would limit nobody. kind is Kafka's
@@ -80,6 +105,8 @@ func QuotaName(kind, name string) error {
 			kind, name)
 	case isPadded(name):
 		return fmt.Errorf("invalid %s %q: remove the spaces around it", kind, name)
+	case strings.HasSuffix(name, "*") && !strings.Contains(name, "="):
+		return fmt.Errorf("invalid %s %q: quotas have no patterns, so name one %[1]s or select the default", kind, name)
 	case kind == "user" && hasType(name):
 		return fmt.Errorf("invalid user %q: a quota takes the name of one user, without a principal type", name)
 	}
@@ -95,6 +122,8 @@ func UserName(name string) error {
 		return fmt.Errorf("invalid name %q: a name with a colon cannot sign in to the console or to a service", name)
 	case name == acl.Everything:
 		return fmt.Errorf("invalid name %q: its ACLs would apply to all users", name)
+	case isPatternOrList(name):
+		return fmt.Errorf("invalid name %q: in an ACL, it would look like a pattern or a list", name)
 	case name == acl.Anonymous.Name:
 		return fmt.Errorf("invalid name %q: its ACLs would apply to all unauthenticated clients", name)
 	case strings.HasPrefix(name, ReservedPrefix):

@@ -47,6 +47,9 @@ func addCommand(a *clikit.App) *cobra.Command {
 			if err := expose.Check(ctx, client, rules); err != nil {
 				return err
 			}
+			if err := client.CheckDenials(ctx, rules); err != nil {
+				return err
+			}
 			if err := warnUnassignedGroups(ctx, a, client, rules); err != nil {
 				return err
 			}

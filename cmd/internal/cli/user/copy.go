@@ -14,7 +14,6 @@ import (
 type copying struct {
 	newUser
 	from, to string
-	sql      *sqlServer
 }
 
 func copyCommand(a *clikit.App) *cobra.Command {
@@ -39,8 +38,7 @@ Consumer groups keep their offsets, because they do not belong to a user.`,
 			return a.WithAdmin(func(ctx context.Context, client *admin.Client) error { return o.run(ctx, a, client) })
 		},
 	}
-	o.addFlags(c)
-	o.sql = sqlFlag(a, c)
+	o.addFlags(a, c)
 	return c
 }
 
@@ -112,6 +110,10 @@ func (o *copying) inspect(ctx context.Context, a *clikit.App, client *admin.Clie
 	}
 	rights := original.For(o.to)
 	err = o.expose.Check(ctx, client, rights.Grants)
+	if err != nil {
+		return none, err
+	}
+	err = o.sql.checkUnowned(ctx, client, o.to, *o.keepACLs)
 	if err != nil {
 		return none, err
 	}

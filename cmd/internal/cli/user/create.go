@@ -41,7 +41,7 @@ To grant more later, use 'moldau acl add' with --producer or --consumer.`,
 	f.StringArrayVar(&o.Groups, "group", nil, "group that the user may join; with --consume, the default is NAME (repeatable)")
 	f.StringArrayVar(&o.TransactionalIDs, "transactional-id", nil, "transactional ID that the user may use (repeatable)")
 	f.BoolVar(&o.Prefixed, "prefixed", false, "treat the names of topics, groups and transactional IDs as prefixes")
-	o.addFlags(c)
+	o.addFlags(a, c)
 	return c
 }
 
@@ -95,6 +95,9 @@ func (o *creation) run(a *clikit.App, name string) error {
 		isRequested := func(r acl.Rule) bool { return slices.Contains(rules, r) }
 		inherited.Grants = slices.DeleteFunc(inherited.Grants, isRequested)
 		if err := checkInherited(a, name, inherited.Lines(), *o.keepACLs); err != nil {
+			return err
+		}
+		if err := o.sql.checkUnowned(ctx, client, name, *o.keepACLs); err != nil {
 			return err
 		}
 		if *o.dryRun {

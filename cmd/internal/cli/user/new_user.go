@@ -28,14 +28,16 @@ type newUser struct {
 	dryRun         *bool
 	keepACLs       *bool
 	expose         *clikit.Exposure
+	sql            *sqlServer
 }
 
-func (o *newUser) addFlags(c *cobra.Command) {
+func (o *newUser) addFlags(a *clikit.App, c *cobra.Command) {
 	c.Flags().StringVar(&o.client, "client", "java", "format of the client file: java or librdkafka")
 	c.Flags().StringVar(&o.output, "output", "", "write the client file to this new `file`, with mode 0600")
 	o.dryRun = clikit.DryRunFlag(c)
 	o.keepACLs = keepACLsFlag(c)
 	o.expose = clikit.ExposeFlag(c)
+	o.sql = sqlFlag(a, c)
 }
 
 func (o *newUser) checkInput(name string) error {

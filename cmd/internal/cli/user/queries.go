@@ -56,6 +56,26 @@ func (s *sqlServer) queriesOf(ctx context.Context, client *admin.Client, name st
 	return catalog.OwnedBy(name), err
 }
 
+// checkUnowned returns an error if a new user would own the queries of an earlier one, unless that is accepted.
+func (s *sqlServer) checkUnowned(ctx context.Context, client *admin.Client, name string, accepted bool) error {
+	ctx, cancel := context.WithTimeout(ctx, s.app.Timeout/4) // a SQL server that hangs must not prevent the creation
+	defer cancel()
+	queries, err := s.queriesOf(ctx, client, name)
+	if err != nil {
+		fmt.Fprintln(s.app.Err, "warning: cannot check whether the name owns persistent queries:",
+			clikit.Printable(err.Error()))
+	}
+	if len(queries) == 0 {
+		return nil
+	}
+	printList(s.app, "The name "+name+" already owns these persistent queries:", queries)
+	if accepted {
+		return nil
+	}
+	return fmt.Errorf("they would continue with the new user's access: accept that with --keep-acls, "+
+		"or first terminate them, or run %s", sqlclient.ReassignStatement(name, "USER"))
+}
+
 // reassign gives all queries of one user to another.
 func (s *sqlServer) reassign(ctx context.Context, client *admin.Client, from, to string) error {
 	server, err := s.endpoint(ctx, client)

@@ -37,6 +37,7 @@ input. On a terminal, the command prompts for it.`,
 	}
 	c.Flags().StringVar(&file, "new-password-file", "", "file that contains the new password")
 	dryRun, keepACLs := clikit.DryRunFlag(c), keepACLsFlag(c)
+	sql := sqlFlag(a, c)
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
 		a.Needs(acl.Alter, acl.Cluster, "")
 		name, password := args[0], ""
@@ -52,6 +53,9 @@ input. On a terminal, the command prompts for it.`,
 			exists, err := client.UserExists(ctx, name)
 			if err == nil && !exists {
 				err = checkNew(ctx, a, client, name, *keepACLs)
+			}
+			if err == nil && !exists && !strings.HasPrefix(name, rulecheck.ReservedPrefix) {
+				err = sql.checkUnowned(ctx, client, name, *keepACLs)
 			}
 			if err != nil {
 				return err

@@ -55,7 +55,7 @@ func open(c *sdk.Config) (*sql.DB, *dialect, error) {
 	scheme, rest := splitURL(c)
 	if scheme == "sqlite" {
 		if c.Host.Files.Limited() && opensFiles.MatchString(c.Text("query")) {
-			return nil, nil, errors.New("the worker limits files, so query must not have the words ATTACH and VACUUM")
+			return nil, nil, errors.New("the worker limits files, so query must not have an ATTACH or VACUUM statement")
 		}
 		db, err := openSQLite(strings.TrimPrefix(rest, "//"), writes(c))
 		return db, sqlite(), err

@@ -39,5 +39,5 @@ func splitURL(c *sdk.Config) (scheme, rest string) {
 }
 
 // opensFiles matches the statements with which SQLite reads or writes another file. A query can hold
-// several statements.
-var opensFiles = regexp.MustCompile(`(?i)\b(attach|vacuum)\b`)
+// several statements, and comments can precede each.
+var opensFiles = regexp.MustCompile(`(?is)(^|;)(\W|--[^\n]*|/\*.*?\*/)*(attach|vacuum)\b`)
