@@ -2,6 +2,7 @@ package broker_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,6 +21,7 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/protocol/encryption"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // planted is the text that must reach no disk.
@@ -198,11 +201,13 @@ func (c *client) plant(topic string, n int) string {
 func (c *client) requireValues(topic string, want ...string) {
 	c.t.Helper()
 	var got []string
-	c.eventually("the records of "+topic, func() bool {
-		var err error
+	err := wait.Every(testTimeout, 10*time.Millisecond, func() (err error) {
 		got, err = c.readAll(topic, 0)
-		return err == nil && len(got) >= len(want)
+		return cmp.Or(err, wait.Expect(len(got) >= len(want), "only %q of %q", got, want))
 	})
+	if err != nil {
+		c.t.Fatalf("the records of %s: %v", topic, err)
+	}
 	if !slices.EqualFunc(got, want, strings.HasSuffix) {
 		c.t.Fatalf("%s has %q, want %q", topic, got, want)
 	}
