@@ -113,6 +113,12 @@ func (m masker) mask(name string, value any) any {
 	case string:
 		switch {
 		case v == "", onlyReference.MatchString(v):
+		case name == "": // such as a message of a validation
+			return redact.URLs(v)
+		case name == "trace" && m.onlyURLs: // prose follows a URL at its start
+			return redact.URLs(v)
+		case name == "trace":
+			return redact.Text(redact.URLs(v))
 		case m.onlyURLs:
 			return redact.Value(v)
 		case redact.IsSecretName(name), slices.Contains(m.passwords, name):
@@ -120,10 +126,8 @@ func (m masker) mask(name string, value any) any {
 		case slices.Contains(headerProperties, name) && strings.Contains(v, ":"):
 			first, _, _ := strings.Cut(v, ":")
 			return first + ":" + redact.Mask
-		case name != "" && name != "name" && name != "connector" && name != "documentation":
+		case name != "name" && name != "connector" && name != "documentation":
 			return redact.Text(redact.Value(v))
-		case name == "": // such as a message of a validation
-			return redact.URLs(v)
 		}
 	}
 	return value
