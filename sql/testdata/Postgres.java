@@ -16,7 +16,7 @@ public class Postgres {
             check(meta.getCatalogs(), "moldau", "TABLE_CAT");
             check(meta.getSchemas(), "information_schema pg_catalog public", "TABLE_SCHEM");
             check(meta.getTables(null, "public", "%", new String[] {"TABLE"}), "clicks kinds totals", "TABLE_NAME");
-            check(meta.getColumns(null, null, "totals", "%"), "page text total int4", "COLUMN_NAME", "TYPE_NAME");
+            check(meta.getColumns(null, null, "totals", "%"), "page text total int8", "COLUMN_NAME", "TYPE_NAME");
             check(meta.getPrimaryKeys(null, null, "totals"), "page 1", "COLUMN_NAME", "KEY_SEQ");
             check(meta.getIndexInfo(null, "public", "totals", false, true), "totals_pkey page", "INDEX_NAME", "COLUMN_NAME");
             check(meta.getImportedKeys(null, "public", "totals"), "", "FK_NAME");
