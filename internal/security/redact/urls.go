@@ -3,6 +3,7 @@ package redact
 import (
 	"regexp"
 	"strings"
+	"sync"
 )
 
 const hostAndPort = `(\[[^\]]*\]|\$\{[^}]*\}|[^:,;]*)(:(\d*|\$\{[^}]*\}))?`
@@ -22,12 +23,16 @@ var (
 	hostsOnly = regexp.MustCompile(`^` + hostAndPort + `(,` + hostAndPort + `)*(;.*)?$`)
 	// tokenScheme matches the schemes whose user name is a secret if there is no password.
 	tokenScheme = regexp.MustCompile(`(?i)^(http|ws|redis)`)
-	// parameter has one alternative for queries, and one for the lists of JDBC and Azure.
-	parameter = regexp.MustCompile(`(?i)` +
+	reference   = regexp.MustCompile(`^\$\{[^}]*\}$`)
+)
+
+// parameter has one alternative for queries, and one for the lists of JDBC and Azure. Compiling it would delay the
+// start of every command.
+var parameter = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)` +
 		`([?&](?:[\w.-]*(?:` + secretWords + `)|` + secretParameters + `)=)([^&]+)|` +
 		`(;[\w.-]*(?:` + secretWords + `)=)([^;]+)`)
-	reference = regexp.MustCompile(`^\$\{[^}]*\}$`)
-)
+})
 
 // URLs masks the passwords and the secret parameters of the URLs within a text. Unlike Text, it changes
 // nothing else, so it suits log lines and values that must remain usable. A reference such as
@@ -72,7 +77,7 @@ func maskURL(address string) string {
 }
 
 func maskParameters(rest string) string {
-	return parameter.ReplaceAllStringFunc(rest, func(pair string) string {
+	return parameter().ReplaceAllStringFunc(rest, func(pair string) string {
 		name, value, _ := strings.Cut(pair, "=")
 		return name + "=" + maskSecret(value)
 	})
