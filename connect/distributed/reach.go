@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
+	"github.com/moldau/moldau/internal/security/privatedir"
 	"github.com/moldau/moldau/internal/service"
 )
 
@@ -71,7 +72,7 @@ func createDirectories(h *service.Host, listed []string) {
 		if !strings.HasSuffix(dir, "/") {
 			continue
 		}
-		if err := os.MkdirAll(dir, 0o750); err != nil {
+		if err := privatedir.Create(dir); err != nil {
 			h.Logger.Warn("cannot create a directory of "+worker.PathsSetting, "error", err)
 		}
 	}

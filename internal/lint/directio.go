@@ -31,7 +31,9 @@ var directIOAllowed = []string{
 	"internal/base/preempt",     // its system call has no effect except on Go's scheduler
 	"sql/shell", "sql/examples", // command-line clients
 	"internal/httpclient/blob", // a real implementation of disk/object
-	"sim/simtest",              // runs in users' tests, on the clock of the process or of a synctest bubble
+	// The first sets the permissions of the host's directories. Files in the second opens the files of connectors.
+	"internal/security/privatedir", "connect/sdk",
+	"sim/simtest", // runs in users' tests, on the clock of the process or of a synctest bubble
 }
 
 // anyName matches every name in a package.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/security/denial"
 )
@@ -45,7 +46,7 @@ type Permissions struct {
 
 // ReadPermissions reads the current permissions with the service's own credentials.
 func (h *Host) ReadPermissions(ctx context.Context) (*Permissions, error) {
-	ctx, cancel := context.WithTimeout(ctx, callerTimeout)
+	ctx, cancel := timeout.Context(ctx, h.Clock, callerTimeout)
 	defer cancel()
 	c := h.httpServer.callers
 	p := &Permissions{passwords: map[string]bool{}}

@@ -38,3 +38,6 @@ func Restrict(dir string) error {
 	}
 	return fmt.Errorf("other users can list %s: as its owner, run chmod o-rwx on it: %w", dir, errors.Unwrap(err))
 }
+
+// Create creates a directory and its parents, closed to other users.
+func Create(dir string) error { return os.MkdirAll(dir, 0o750) }
