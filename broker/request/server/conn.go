@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"runtime"
@@ -163,7 +164,7 @@ func (c *Conn) readLoop() error {
 			}
 			fresh = c.Unproven // authentication may precede a takeover by the Sniffer
 		}
-		frame, err := c.readFrame()
+		frame, queued, err := c.readFrame()
 		if err != nil {
 			return err
 		}
@@ -171,13 +172,14 @@ func (c *Conn) readLoop() error {
 			frame.Release()
 			return errDrained
 		}
-		if err := c.serveFrame(frame); err != nil {
+		if err := c.serveFrame(frame, queued); err != nil {
 			return err
 		}
 	}
 }
 
-func (c *Conn) serveFrame(frame *buffer.Frame) error {
+// serveFrame serves a result of readFrame.
+func (c *Conn) serveFrame(frame *buffer.Frame, queued clock.Mono) error {
 	req := Request{Conn: c, Frame: frame}
 	defer req.Release()
 	defer c.claim.Hold(0)
@@ -185,32 +187,30 @@ func (c *Conn) serveFrame(frame *buffer.Frame) error {
 		return c.serveRaw(frame.Bytes())
 	}
 	size := len(frame.Bytes())
-	req.times.arrived = c.now()
+	req.times.started = c.now()
+	req.times.arrived = cmp.Or(queued, req.times.started)
 	if err := c.srv.keys.parseHeader(frame.Bytes(), &req); err != nil {
 		return err
 	}
-	c.used.Store(int64(req.times.arrived))
+	c.used.Store(int64(req.times.started))
 	if !c.greeted.Load() && !isHandshake(req.Key) {
 		c.greeted.Store(true)
 	}
-	if req.Key == keyDurableReport { // it bypasses waiting requests and has no response
+	if req.Key == keyDurableReport { // it has no response
 		_, _, err := c.Listener.handler.Serve(&req)
 		return err
 	}
 	c.countRequest(&req, size)
-	waited, err := c.admit(c.pipelineLen(req.Key))
-	if err != nil {
-		return err
+	if c.gone.Load() {
+		return transport.ErrClosed
 	}
 	if c.Listener.handler.LimitsConcurrency(req.Key) {
 		if !c.srv.turns.take(c.closed, len(req.Body)) {
 			return transport.ErrClosed
 		}
-		req.turn, waited = true, true
+		req.turn = true
 		defer req.EndTurn()
 		preempt.Allow()
-	}
-	if req.times.started = req.times.arrived; waited {
 		req.times.started = c.now()
 	}
 	body, later, err := c.Listener.handler.Serve(&req)
@@ -251,7 +251,7 @@ func (c *Conn) respond(req *Request, body Body) error {
 	t.worked = c.now()
 	t.completed, t.taken = t.worked, t.worked
 	c.claim.send(t.worked)
-	waited, err := c.admit(1)
+	queued, err := c.admit(1)
 	if err != nil {
 		if s, ok := body.(Streamed); ok {
 			s.Sent()
@@ -261,7 +261,7 @@ func (c *Conn) respond(req *Request, body Body) error {
 	if body == nil {
 		return nil
 	}
-	if waited {
+	if queued != 0 {
 		t.taken = c.now()
 	}
 	if err := c.write(req, req.response(body)); err != nil {
@@ -284,21 +284,23 @@ func (c *Conn) pipelineLen(key int16) int {
 	return 1
 }
 
-// admit waits until the ring has fewer than limit requests. It reports whether it had to wait.
-func (c *Conn) admit(limit int) (waited bool, err error) {
+// admit waits until the ring has fewer than limit requests. It returns when the wait began, or 0.
+func (c *Conn) admit(limit int) (queued clock.Mono, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(c.ring) >= limit && !c.failed {
-		if !waited && c.Producer != nil {
-			c.Producer.Hurry()
+		if queued == 0 {
+			queued = max(c.now(), 1)
+			if c.Producer != nil {
+				c.Producer.Hurry()
+			}
 		}
-		waited = true
 		c.drained.Wait()
 	}
 	if c.failed {
-		return waited, transport.ErrClosed
+		return queued, transport.ErrClosed
 	}
-	return waited, nil
+	return queued, nil
 }
 
 // write sends one response from the reader goroutine. The ring must be empty.

@@ -251,3 +251,36 @@ func TestOversizedFrameArrivesIntact(t *testing.T) {
 		})
 	}
 }
+
+// producer responds through slots, as for Produce. One response fills the buffers of a connection.
+type producer struct {
+	echo
+	response raw
+}
+
+func (p *producer) Serve(r *Request) (Body, bool, error) {
+	r.Slot().Complete(p.response)
+	return nil, true, nil
+}
+
+func TestProducerThatReadsNothingHoldsNoMemory(t *testing.T) {
+	for name, last := range map[string]int16{"a Produce request": keyProduce, "another request": keyMetadata} {
+		t.Run(name, func(t *testing.T) {
+			p := &producer{response: make(raw, 1<<20)}
+			contend(t, 4<<20, p, func(t *testing.T, r *rig) {
+				requests := slices.Repeat(frame(keyProduce, 3, 1, ""), pipelineLenMax)
+				requests = append(requests, frame(last, 3, 2, strings.Repeat("x", 1<<20))...)
+				conn := r.dial(t)
+				go func() { _, _ = conn.Write(requests) }() // a failure shows in the responses
+				time.Sleep(time.Minute)
+				if used := r.srv.budget.Used(); used != 0 {
+					t.Errorf("the waiting request holds %d bytes", used)
+				}
+				_, err := io.CopyN(io.Discard, conn, (pipelineLenMax+1)*int64(8+len(p.response)))
+				if err != nil {
+					t.Errorf("after the pause: %v", err)
+				}
+			})
+		})
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/moldau/moldau/broker/storage/buffer"
+	"github.com/moldau/moldau/clock"
 )
 
 // errFrame reports an invalid frame length.
@@ -13,29 +14,58 @@ type errFrame struct{ text string }
 
 func (e errFrame) Error() string { return e.text }
 
-// readFrame reads the next frame without its length field.
-func (c *Conn) readFrame() (*buffer.Frame, error) {
+// readFrame reads the next frame without its length field. queued is the time from which the frame has waited
+// for earlier responses, or 0.
+func (c *Conn) readFrame() (frame *buffer.Frame, queued clock.Mono, err error) {
 	if err := c.renewIdle(); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if err := c.fill(4); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	declared := int64(int32(binary.BigEndian.Uint32(c.in[c.inFrom:])))
 	if declared < 0 || declared > int64(c.srv.cfg.MaxFrameBytes) {
-		return nil, errFrame{fmt.Sprintf("frame length %d is not between 0 and socket.request.max.bytes=%d", declared, c.srv.cfg.MaxFrameBytes)}
+		return nil, 0, errFrame{fmt.Sprintf("frame length %d is not between 0 and socket.request.max.bytes=%d", declared, c.srv.cfg.MaxFrameBytes)}
 	}
 	if int(declared) > c.trusted { // a length alone gets no memory
 		if err := c.fill(min(4+int(declared), readBufferBytes)); err != nil {
-			return nil, err
+			return nil, 0, err
+		}
+	}
+	if c.Raw == nil && declared >= keyBytes {
+		if queued, err = c.awaitPipeline(); err != nil {
+			return nil, 0, err
 		}
 	}
 	c.inFrom += 4
-	frame, err := c.readBody(int(declared))
+	frame, err = c.readBody(int(declared))
 	if err == nil {
 		c.srv.stats.bytesIn.Add(uint64(declared) + 4)
 	}
-	return frame, err
+	return frame, queued, err
+}
+
+// keyBytes is the size of the API key, with which a request starts.
+const keyBytes = 2
+
+// awaitPipeline waits until the connection may serve the next request, and returns when the wait began, or 0.
+// The request has no memory yet, because the wait does not end while the client reads no responses.
+func (c *Conn) awaitPipeline() (queued clock.Mono, err error) {
+	if err := c.fill(4 + keyBytes); err != nil {
+		return 0, err
+	}
+	key := int16(binary.BigEndian.Uint16(c.in[c.inFrom+4:]))
+	if key == keyDurableReport { // it bypasses waiting requests
+		return 0, nil
+	}
+	queued, err = c.admit(c.pipelineLen(key))
+	switch {
+	case err != nil || queued == 0:
+		return 0, err
+	case c.draining.Load():
+		return 0, errDrained
+	}
+	return queued, c.renewIdle() // the wait does not count against the client
 }
 
 // fill reads until n bytes are buffered. n must not exceed readBufferBytes. It returns errRest if
