@@ -71,6 +71,9 @@ func (s *Service) begin(sequence int64) (full, requested bool) {
 // that serves it.
 func (s *Service) request(full bool, newest int64) (wanted int64) {
 	s.update(func(v *view) {
+		if v.newest != nil { // it may have finished since the caller read the metadata
+			newest = max(newest, v.newest.Sequence)
+		}
 		wanted = max(v.attempted, newest) + 1
 		v.wanted, v.full, v.requested = wanted, v.full || full, true
 		select {
