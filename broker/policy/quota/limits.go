@@ -1,10 +1,13 @@
 package quota
 
 import (
-	"maps"
+	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metaimage/pmap"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
@@ -37,8 +40,8 @@ type Account struct {
 // Limits holds the quotas of one metadata image. The zero value has none.
 type Limits struct {
 	img       *metaimage.Image
-	of        map[limited]float64
-	addresses map[part]float64
+	of        pmap.View[limited, float64]
+	addresses pmap.View[spelled, float64]
 	mutations int // the number of controller mutation quotas
 }
 
@@ -54,17 +57,46 @@ type part struct {
 	name    string
 }
 
-// Of returns the quotas of an image.
-func Of(img *metaimage.Image) *Limits {
-	l := &Limits{img: img, of: map[limited]float64{}, addresses: map[part]float64{}}
-	for record := range img.Quotas() {
-		l.set(record)
-	}
-	return l
+// spelled is an address in one of its spellings, each of which can have a quota.
+type spelled struct {
+	address  part
+	spelling string
 }
 
-// At returns the quotas of an image. It applies only the changes since l, which may be nil. An address can
-// have several spellings, of which all nodes must prefer the same, so its change rebuilds everything.
+func comparePart(a, b part) int {
+	switch {
+	case a.present == b.present:
+		return strings.Compare(a.name, b.name)
+	case a.present:
+		return 1
+	}
+	return -1
+}
+
+func compareLimited(a, b limited) int {
+	if c := comparePart(a.user, b.user); c != 0 {
+		return c
+	}
+	if c := comparePart(a.client, b.client); c != 0 {
+		return c
+	}
+	return strings.Compare(a.key, b.key)
+}
+
+func compareSpelled(a, b spelled) int {
+	return cmp.Or(comparePart(a.address, b.address), strings.Compare(a.spelling, b.spelling))
+}
+
+// Of returns the quotas of an image.
+func Of(img *metaimage.Image) *Limits {
+	none := Limits{
+		of:        pmap.New[limited, float64](compareLimited).View(),
+		addresses: pmap.New[spelled, float64](compareSpelled).View(),
+	}
+	return none.with(img, slices.Collect(img.Quotas()), nil)
+}
+
+// At returns the quotas of an image. It applies only the changes since l, which may be nil.
 func (l *Limits) At(img *metaimage.Image) *Limits {
 	switch {
 	case l == nil || l.img == nil:
@@ -72,25 +104,37 @@ func (l *Limits) At(img *metaimage.Image) *Limits {
 	case l.img.SameQuotas(img):
 		return l
 	}
-	next := &Limits{img: img, of: maps.Clone(l.of), addresses: maps.Clone(l.addresses), mutations: l.mutations}
 	added, removed := img.QuotasSince(l.img)
-	for _, record := range removed {
-		at, address := entityOf(record)
-		if address.present {
-			return Of(img)
-		}
-		next.remove(at)
-	}
-	for _, record := range added {
-		if _, address := entityOf(record); address.present {
-			return Of(img)
-		}
-		next.set(record)
-	}
-	return next
+	return l.with(img, added, removed)
 }
 
-func entityOf(record *metarecord.ClientQuota) (at limited, address part) {
+// with returns the quotas of img, which differ from l by the given records.
+func (l *Limits) with(img *metaimage.Image, added, removed []*metarecord.ClientQuota) *Limits {
+	of, addresses := pmap.Map[limited, float64](l.of).Edit(), pmap.Map[spelled, float64](l.addresses).Edit()
+	mutations := l.mutations
+	for _, record := range removed {
+		switch at, ip := entityOf(record); {
+		case ip.address.present && at.key == Connected:
+			addresses.Delete(ip)
+		case of.Delete(at) && at.key == Mutation:
+			mutations--
+		}
+	}
+	for _, record := range added {
+		switch at, ip := entityOf(record); {
+		case ip.address.present && at.key == Connected:
+			addresses.Set(ip, record.Value)
+		case at.user.present || at.client.present:
+			if _, found := of.Get(at); !found && at.key == Mutation {
+				mutations++
+			}
+			of.Set(at, record.Value)
+		}
+	}
+	return &Limits{img: img, of: of.Map().View(), addresses: addresses.Map().View(), mutations: mutations}
+}
+
+func entityOf(record *metarecord.ClientQuota) (at limited, ip spelled) {
 	at.key = record.Key
 	for _, e := range record.Entity {
 		p := part{present: true}
@@ -103,42 +147,33 @@ func entityOf(record *metarecord.ClientQuota) (at limited, address part) {
 		case ClientID:
 			at.client = p
 		case Address:
-			address = part{true, acl.Address(p.name)}
+			ip = spelled{part{true, acl.Address(p.name)}, p.name}
 		}
 	}
-	return at, address
-}
-
-func (l *Limits) set(record *metarecord.ClientQuota) {
-	switch at, address := entityOf(record); {
-	case address.present && record.Key == Connected:
-		l.addresses[address] = record.Value
-	case at.user.present || at.client.present:
-		l.remove(at)
-		l.of[at] = record.Value
-		if at.key == Mutation {
-			l.mutations++
-		}
-	}
-}
-
-func (l *Limits) remove(at limited) {
-	if _, found := l.of[at]; found && at.key == Mutation {
-		l.mutations--
-	}
-	delete(l.of, at)
+	return at, ip
 }
 
 // None reports whether no client has a quota.
-func (l *Limits) None() bool { return len(l.of) == 0 }
+func (l *Limits) None() bool { return l.of.Len() == 0 }
 
 // Mutations reports whether any controller mutation quota exists.
 func (l *Limits) Mutations() bool { return l.mutations > 0 }
 
 // Address returns the quota of new connections per second for an IP address.
 func (l *Limits) Address(host string) (rate float64, ok bool) {
-	if rate, ok = l.addresses[part{true, host}]; !ok {
-		rate, ok = l.addresses[part{present: true}]
+	if rate, ok = l.ofAddress(part{true, host}); !ok {
+		rate, ok = l.ofAddress(part{present: true})
+	}
+	return rate, ok
+}
+
+// ofAddress returns the quota of the last spelling of an address, so that all nodes prefer the same.
+func (l *Limits) ofAddress(address part) (rate float64, ok bool) {
+	for ip, value := range l.addresses.From(spelled{address: address}) {
+		if ip.address != address {
+			break
+		}
+		rate, ok = value, true
 	}
 	return rate, ok
 }
@@ -152,7 +187,7 @@ func (l *Limits) Find(key string, by Payer) (limit float64, account Account, ok 
 		{key, defaultPart, named(client)}, {key, defaultPart, defaultPart}, {key, defaultPart, part{}},
 		{key, part{}, named(client)}, {key, part{}, defaultPart},
 	} {
-		if limit, ok := l.of[at]; ok {
+		if limit, ok := l.of.Get(at); ok {
 			account := Account{key: key, limit: limit}
 			if at.user.present {
 				account.user = user

@@ -1,7 +1,7 @@
 package quota
 
 import (
-	"reflect"
+	"maps"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -28,9 +28,9 @@ func TestChangesGiveTheSameLimitsAsTheWholeImage(t *testing.T) {
 			images = append(images, next)
 			img := images[rapid.IntRange(0, len(images)-1).Draw(t, "image")]
 			limits = limits.At(img)
-			got, want := *limits, *Of(img)
-			got.img = img
-			if !reflect.DeepEqual(got, want) {
+			got, want := limits, Of(img)
+			if got.mutations != want.mutations || !maps.Equal(maps.Collect(got.of.All()), maps.Collect(want.of.All())) ||
+				!maps.Equal(maps.Collect(got.addresses.All()), maps.Collect(want.addresses.All())) {
 				t.Fatalf("got %+v, want %+v", got, want)
 			}
 		}
