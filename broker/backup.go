@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -23,10 +24,11 @@ func (b *Broker) startBackup() {
 		return
 	}
 	b.backup.Store(backup.Start(backup.Config{
-		NodeID: b.cfg.Settings.NodeID, Settings: config.ResolveBackup(b.cfg.Settings.Layers()), Store: b.tier.Store(), ObjectBytes: b.cfg.Tuning.BackupObjectBytes,
+		NodeID: b.cfg.Settings.NodeID, Settings: config.ResolveBackup(b.cfg.Settings.Layers()), Store: b.tier.Store(),
 		Clock: b.cfg.Clock, Entropy: b.cfg.Entropy, Events: b.cfg.Events, Life: b.life,
 		Manager: b.manager.Load(), Metadata: b.holder, Controller: b.uplink, Send: b.courier.Send,
 		Keys: b.keys, MasterKey: b.cfg.MasterKey, Keeper: b.encryption.keeper,
+		ObjectBytes: cmp.Or(b.cfg.Tuning.BackupObjectBytes, backup.ObjectBytesWithin(b.memory.backups)),
 	}))
 }
 

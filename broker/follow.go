@@ -19,6 +19,11 @@ func (b *Broker) startFetcher() error {
 		AnswerBytes: int32(set.ReplicaFetchResponseMaxBytes), BackoffMax: set.ReplicaFetchBackoff,
 		WindowBytes: int32(set.ReplicaStreamWindowBytes), Timeout: set.ReplicaSocketTimeout, Throttle: b.newThrottle(quota.Follower), ArrivalMax: b.unthrottledLag(), Life: b.life,
 		Relay: b.relay,
+		Memory: fetcher.Memory{
+			Bytes: b.memory.followers, Directories: len(set.LogDirs),
+			AnswerSet: set.Static["replica.fetch.response.max.bytes"] != "",
+			WindowSet: set.Static["moldau.replica.stream.window.bytes"] != "",
+		},
 	})
 	if err != nil {
 		return fmt.Errorf("start the replica fetcher: %w", err)

@@ -18,6 +18,13 @@ type memoryPlan struct {
 	sessions    int64
 	uploads     int64
 	cleanerKeys int64
+	followers   int64 // the responses of all leaders
+	// Few nodes use the following parts, and rarely at the same time. They extend into the half of the limit that
+	// is outside the budget.
+	bundles int64 // of the store path
+	backups int64
+	schemas int64 // parsed, for the validation of payloads
+	batch   int64 // the decompressed records of one produced batch
 }
 
 // planMemory returns the sizes for the process's limit. A limit only lowers defaults, and never changes a
@@ -32,6 +39,11 @@ func (c *Config) planMemory() memoryPlan {
 		sessions:    caches / 4,
 		uploads:     storage / 2,
 		cleanerKeys: storage / 2,
+		followers:   buffers / 3, // the part of the budget that services use for steps
+		bundles:     storage / 2,
+		backups:     storage / 2,
+		schemas:     caches / 2,
+		batch:       2 * min(storage, math.MaxInt64/2),
 	}
 	if !set.RequestMemorySet {
 		plan.requests = min(plan.requests, buffers/3*2)

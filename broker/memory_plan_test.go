@@ -52,3 +52,19 @@ func TestMemoryPlanFollowsTheLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestFurtherPartsFollowTheLimit(t *testing.T) {
+	const mib = 1 << 20
+	parts := func(limit int64) [5]int64 {
+		p := (&Config{Settings: config.Default(), MemoryLimit: limit}).planMemory()
+		return [5]int64{p.followers / mib, p.bundles / mib, p.backups / mib, p.schemas / mib, p.batch / mib}
+	}
+	if got, want := parts(256*mib), [5]int64{16, 16, 16, 16, 64}; got != want {
+		t.Errorf("in 256 MiB: got %v MiB, want %v", got, want)
+	}
+	for i, size := range parts(0) {
+		if size < 1<<30 {
+			t.Errorf("without a limit, part %d has %d MiB", i, size)
+		}
+	}
+}

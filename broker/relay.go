@@ -17,7 +17,7 @@ func (b *Broker) startRelay() {
 	cfg := relay.Config{
 		NodeID: set.NodeID, ClusterID: b.identity.ClusterID, Rack: set.Rack, Store: b.tier.Store(),
 		Clock: b.cfg.Clock, Incarnation: b.incarnation, Events: b.cfg.Events, Life: b.life,
-		LagMax: set.ReplicaLagMax, Lifetime: b.cfg.Tuning.BundleLifetime,
+		LagMax: set.ReplicaLagMax, Lifetime: b.cfg.Tuning.BundleLifetime, MemoryBytes: b.memory.bundles,
 		Layout: b.bundleLayout, Brokers: b.registeredBrokers,
 	}
 	if b.cfg.BundleStore != nil {

@@ -31,7 +31,9 @@ func (b *Broker) newValidation() *validation.Service {
 		},
 	}
 	if b.cfg.Schemas != nil {
-		cfg.Resolver = b.cfg.Schemas(schemaapi.Broker{Clock: b.cfg.Clock, Topic: b.cfg.Settings.SchemasTopic, Read: b.readSchemas})
+		cfg.Resolver = b.cfg.Schemas(schemaapi.Broker{
+			Clock: b.cfg.Clock, Topic: b.cfg.Settings.SchemasTopic, Read: b.readSchemas, ParsedBytes: b.memory.schemas,
+		})
 	}
 	return validation.New(cfg)
 }

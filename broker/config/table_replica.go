@@ -48,7 +48,8 @@ func replicaEntries() []Entry {
 		{Name: "replica.fetch.min.bytes", Type: Int, Scope: ScopeBroker, Default: value("1"), Importance: High,
 			Doc: "The minimum number of bytes that a follower's fetch waits for."},
 		{Name: "replica.fetch.response.max.bytes", Type: Int, Scope: ScopeBroker, Default: value("10485760"), Valid: atLeast{0}, Importance: Medium,
-			Doc: "The maximum total size of the response to a follower's fetch."},
+			Doc: "The maximum total size of the response to a follower's fetch. " +
+				"Unless it is set, a small memory limit of the process lowers it."},
 		{Name: "replica.fetch.wait.max.ms", Type: Int, Scope: ScopeBroker, Default: value("500"), Importance: High,
 			Doc: "The maximum time that a follower's fetch waits for new data."},
 		{Name: "replica.high.watermark.checkpoint.interval.ms", Type: Long, Scope: ScopeBroker, Default: value("5000"), Importance: High,

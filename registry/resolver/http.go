@@ -49,7 +49,7 @@ func HTTP(urls []string, authorization string, transport http.RoundTripper) (fun
 		instances = append(instances, i)
 	}
 	return func(b schemaapi.Broker) schemaapi.Resolver {
-		return &remote{clock: b.Clock, instances: instances, cache: compiledCache{clock: b.Clock}}
+		return &remote{clock: b.Clock, instances: instances, cache: compiledCache{broker: b}}
 	}, nil
 }
 

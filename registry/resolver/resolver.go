@@ -50,9 +50,9 @@ func resolve(ctx context.Context, from catalog, cache *compiledCache, q schemaap
 	}
 	c := cache.get(stored)
 	names := []string{""}
-	var parsed schema.Schema
 	if q.Strategy != schemaapi.TopicName {
-		if parsed, err = c.parsed(); err != nil {
+		parsed, err := c.use().parsed()
+		if err != nil {
 			return &schemaapi.Schema{Rejection: fmt.Errorf("schema ID %s has no record name, because it cannot be parsed", id)}, nil
 		}
 		names = recordNames(parsed)
@@ -72,6 +72,10 @@ func resolve(ctx context.Context, from catalog, cache *compiledCache, q schemaap
 	result := &schemaapi.Schema{Payload: c.payloadCheck(id)}
 	if len(registered) < len(names) {
 		result.Subject = func(payload []byte) error {
+			parsed, err := c.use().parsed()
+			if err != nil {
+				return err
+			}
 			name := serde.RecordName(parsed, payload)
 			if !registered[name] {
 				return unregistered(cmp.Or(name, unknownName))

@@ -19,7 +19,7 @@ const topicBytesMax = 256 << 20
 // Topic is a value of broker.Config.Schemas that reads the registry's topic from the broker's own
 // cluster. It needs no running registry, and reads nothing until the first lookup.
 func Topic(b schemaapi.Broker) schemaapi.Resolver {
-	return &follower{broker: b, cache: compiledCache{clock: b.Clock}}
+	return &follower{broker: b, cache: compiledCache{broker: b}}
 }
 
 // follower holds a copy of the registry's state, which it updates for each lookup.

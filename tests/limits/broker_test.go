@@ -2,6 +2,7 @@ package limits
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -53,15 +54,50 @@ func TestBrokerInASmallContainer(t *testing.T) {
 				}
 				return s.produce(producers[i], "live", int32(i%tieredPartitions), value, 3)
 			})
-			peak := s.nodeBytes("VmHWM") - s.nodeBytes("RssFile") // the kernel can reclaim the pages of the binary
-			t.Logf("the peak memory is %d MiB", peak>>20)
-			if peak > containerBytes {
-				t.Errorf("the node has exceeded its limit of %d MiB", containerBytes>>20)
-			}
+			s.checkPeak()
 			if strings.Contains(s.node.Log(), "request evicted") {
 				t.Error("the node has closed the connection of a producer")
 			}
 		})
+	}
+}
+
+// TestFollowerInASmallContainer lets a node catch up on a backlog of three times its memory, from two leaders.
+func TestFollowerInASmallContainer(t *testing.T) {
+	peer.Heavy(t)
+	const follower, partitions, records = 3, 32, 28
+	wrap := append(containerCommand(t), "env", "GOGC=", "GOMEMLIMIT=")
+	cluster := node.StartWrapped(t, func(int32) []string { return wrap })
+	s := &site{t: t, node: cluster.Node(1)}
+	client := s.producer()
+	admin := kadm.NewClient(client)
+	_, err := admin.CreateTopic(t.Context(), partitions, node.Nodes, nil, "backlog")
+	s.must(err)
+	s.must(cluster.Stop(follower))
+	value := make([]byte, recordBytes)
+	_, _ = rand.Read(value) // never fails
+	for partition := range int32(partitions) {
+		s.must(s.produce(client, "backlog", partition, value, records))
+	}
+	s.must(cluster.Restart(follower))
+	s.await(func() error {
+		topics, err := admin.ListTopics(t.Context(), "backlog")
+		inSync := 0
+		topics.EachPartition(func(p kadm.PartitionDetail) { inSync += len(p.ISR) })
+		return cmp.Or(err, wait.Expect(inSync == partitions*node.Nodes, "%d replicas are in sync", inSync))
+	})
+	for _, id := range cluster.Up() {
+		s.node = cluster.Node(id)
+		s.checkPeak()
+	}
+}
+
+// checkPeak fails the test if the node has used more memory than its container has.
+func (s *site) checkPeak() {
+	peak := s.nodeBytes("VmHWM") - s.nodeBytes("RssFile") // the kernel can reclaim the pages of the binary
+	s.t.Logf("the peak memory is %d MiB", peak>>20)
+	if peak > containerBytes {
+		s.t.Errorf("the node has exceeded its limit of %d MiB", containerBytes>>20)
 	}
 }
 
@@ -76,23 +112,16 @@ func (s *site) nodeBytes(name string) int {
 	return kilobytes << 10
 }
 
-// startInContainer starts a node in a mount namespace, in which a directory replaces the cgroup file system.
-func startInContainer(t *testing.T, encrypted bool) *site {
-	s, cgroup := &site{t: t}, t.TempDir()
+// containerCommand returns a command prefix for a mount namespace, in which a directory replaces the cgroup
+// file system.
+func containerCommand(t *testing.T) []string {
+	cgroup := t.TempDir()
 	wrap := []string{
 		peer.Program(t, "unshare"), "--user", "--map-root-user", "--mount",
 		"sh", "-c", `mount --bind "$0" /sys/fs/cgroup && exec "$@"`, cgroup,
 	}
 	if out, err := exec.Command(wrap[0], append(wrap[1:], "true")...).CombinedOutput(); err != nil {
 		peer.Skip(t, "unshare", fmt.Sprintf("cannot create a mount namespace: %v: %s", err, out))
-	}
-	flags := node.SetFlags("moldau.store.url=file://"+t.TempDir(), "log.retention.check.interval.ms=1000")
-	if encrypted {
-		key := filepath.Join(t.TempDir(), "key")
-		if out, err := exec.Command(node.Binary(t), "keys", "generate", key).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		flags = append(flags, node.SetFlags("moldau.encryption.key=file://"+key)...)
 	}
 	if err := os.Mkdir(filepath.Join(cgroup, "memory"), 0o755); err != nil {
 		t.Fatal(err)
@@ -101,6 +130,20 @@ func startInContainer(t *testing.T, encrypted bool) *site {
 		if err := os.WriteFile(filepath.Join(cgroup, name), fmt.Appendln(nil, containerBytes), 0o600); err != nil {
 			t.Fatal(err)
 		}
+	}
+	return wrap
+}
+
+// startInContainer starts a node with tiered storage.
+func startInContainer(t *testing.T, encrypted bool) *site {
+	s, wrap := &site{t: t}, containerCommand(t)
+	flags := node.SetFlags("moldau.store.url=file://"+t.TempDir(), "log.retention.check.interval.ms=1000")
+	if encrypted {
+		key := filepath.Join(t.TempDir(), "key")
+		if out, err := exec.Command(node.Binary(t), "keys", "generate", key).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		flags = append(flags, node.SetFlags("moldau.encryption.key=file://"+key)...)
 	}
 	s.options = node.Options{Wrap: wrap, Flags: flags, Env: []string{"GOGC=", "GOMEMLIMIT="}}
 	s.start()

@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/broker/partition/relay/receive"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"
+	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/internal/base/invariant"
-	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // This file checks the queues of a peer, and compares the hand-written codec with package kmsg. Only the
@@ -100,12 +100,12 @@ func (p *peer) auditSession(next time.Duration) {
 func (p *pool) audit() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	limit := bound.Of[int64]("fetcher.pinned-bytes", pinnedBytesMax, 512, 16384)
 	for _, d := range p.pinned { //det:ok only checks
 		invariant.Expect(0 <= d.bytes && d.bytes <= p.inUse, "fetcher: the bytes of a log directory are wrong")
-		invariant.Expect(d.full && d.bytes > limit/2 || !d.full && d.bytes <= limit, "fetcher: a log directory has the wrong state for its backlog")
+		invariant.Expect(d.full && d.bytes > d.limit/2 || !d.full && d.bytes <= d.limit, "fetcher: a log directory has the wrong state for its backlog")
 	}
-	invariant.Expect(p.inUse >= 0 && p.cache.Size() <= p.cachedBytesMax(), "fetcher: the memory accounts are wrong")
+	cachedMax := fetchesMax * int64(buffer.ClassSize(p.wholeBytesMax)) // a further leader can lower cachedBytesMax
+	invariant.Expect(p.inUse >= 0 && p.cache.Size() <= cachedMax, "fetcher: the memory accounts are wrong")
 }
 
 // auditMove returns the check of a Move. A new position ends a backoff. Any other change must not cause a

@@ -33,7 +33,7 @@ const (
 	// batch.
 	responseBytesMax = math.MaxInt32
 	// pinnedBytesMax limits the memory of a peer's responses that wait to be written to one log
-	// directory. Above the limit, fetching for that directory pauses.
+	// directory. Above the limit, fetching for that directory pauses. Config.Memory can lower it.
 	pinnedBytesMax = 64 << 20
 	// pooledBytesMin is the smallest response size whose memory is reused.
 	pooledBytesMin = 2 << 10
@@ -47,7 +47,8 @@ const (
 	clientID   = "moldau-follower"
 )
 
-// Config configures a Fetcher. All fields except WindowBytes, Relay, Throttle, ArrivalMax and Life must be set.
+// Config configures a Fetcher. All fields except WindowBytes, Memory, Relay, Throttle, ArrivalMax and Life
+// must be set.
 type Config struct {
 	NodeID  int32
 	Clock   clock.Clock
@@ -66,6 +67,7 @@ type Config struct {
 	PartitionBytes, AnswerBytes int32
 	// WindowBytes is moldau.replica.stream.window.bytes. If it is 0, the leaders do not stream.
 	WindowBytes int32
+	Memory      Memory
 	// Relay receives records through the object store. If it is nil, all records use the network.
 	Relay *relay.Service
 	// BackoffMax is replica.fetch.backoff.ms.
@@ -91,8 +93,11 @@ type Throttle interface {
 
 // wholeBytesMax returns the size up to which a response's memory is allocated in one piece. That is
 // the largest requested size, limited to the largest buffer that is cached.
-func (c *Config) wholeBytesMax() int {
-	return int(min(int64(c.AnswerBytes)+responseOverheadBytes, buffer.SizeMax))
+func (c *Config) wholeBytesMax() int { return wholeBytes(c.AnswerBytes) }
+
+// wholeBytes returns the size of a response with the given bytes of records, up to buffer.SizeMax.
+func wholeBytes(recordBytes int32) int {
+	return int(min(int64(recordBytes)+responseOverheadBytes, buffer.SizeMax))
 }
 
 func (c *Config) validate() error {

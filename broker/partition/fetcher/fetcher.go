@@ -25,6 +25,7 @@ type Fetcher struct {
 	conns  []transport.Conn
 	closed bool
 
+	leaders     atomic.Int32  // the length of peers
 	requests    atomic.Uint64 // numbers the Fetch requests to all leaders
 	bytesIn     atomic.Uint64
 	streamed    atomic.Uint64
@@ -79,6 +80,7 @@ func (f *Fetcher) peer(leader int32) *peer {
 	if p == nil {
 		p = newPeer(f, leader)
 		f.peers[leader] = p
+		f.leaders.Add(1)
 		f.wg.Add(1)
 		go p.run()
 	}

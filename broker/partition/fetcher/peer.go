@@ -103,6 +103,7 @@ func (x *part) disarm() {
 func newPeer(f *Fetcher, id int32) *peer {
 	p := &peer{f: f, id: id, in: inbox.New[message](bound.Of("fetcher.inbox", peerInboxLen, 1, 4)), byKey: make(map[*shard.Handle]*part)}
 	p.pool.wholeBytesMax = f.cfg.wholeBytesMax()
+	p.pool.allotment = f.allotment
 	p.pool.freed = func() { p.in.Offer(memoryFreed{}) }
 	return p
 }

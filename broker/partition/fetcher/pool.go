@@ -17,6 +17,7 @@ import (
 type pool struct {
 	wholeBytesMax int    // see Config
 	freed         func() // called when a log directory is no longer full; must not block
+	allotment     func() allotment
 
 	mu     sync.Mutex
 	cache  buffer.Kept
@@ -29,7 +30,8 @@ type pool struct {
 // pinned accounts for the responses that have a part waiting in one log directory.
 type pinned struct {
 	bytes int64
-	full  bool // bytes exceeded pinnedBytesMax and has not yet fallen to half of it
+	limit int64 // it does not change while full is set
+	full  bool  // bytes exceeded limit and has not yet fallen to half of it
 }
 
 // share is one log directory's reference to a response. Any waiting part pins the whole response,
@@ -52,7 +54,10 @@ func (p *pool) share(frame *buffer.Frame, dir *logdir.Dir) *share {
 	}
 	d := p.pinned[dir]
 	d.bytes += int64(len(s.data.Bytes))
-	d.full = d.full || d.bytes > bound.Of[int64]("fetcher.pinned-bytes", pinnedBytesMax, 512, 16384)
+	if !d.full {
+		d.limit = bound.Of("fetcher.pinned-bytes", p.allotment().pinnedBytes, 512, 16384)
+		d.full = d.bytes > d.limit
+	}
 	p.pinned[dir] = d
 	if invariant.Enabled {
 		p.everFull.CompareAndSwap(false, d.full)
@@ -66,7 +71,7 @@ func (s *share) TakeBack(b []byte) {
 	p.mu.Lock()
 	d := p.pinned[s.dir]
 	d.bytes -= int64(len(b))
-	freed := d.full && d.bytes <= bound.Of[int64]("fetcher.pinned-bytes", pinnedBytesMax, 512, 16384)/2
+	freed := d.full && d.bytes <= d.limit/2
 	d.full = d.full && !freed
 	p.pinned[s.dir] = d
 	p.mu.Unlock()
@@ -86,7 +91,7 @@ func (p *pool) full(dir *logdir.Dir) bool {
 
 // cachedBytesMax returns the cache limit, which is enough for the outstanding responses.
 func (p *pool) cachedBytesMax() int64 {
-	return fetchesMax * int64(buffer.ClassSize(p.wholeBytesMax))
+	return fetchesMax * int64(buffer.ClassSize(wholeBytes(p.allotment().answerBytes)))
 }
 
 // get returns an empty buffer for a response of size bytes. It reuses the smallest sufficient

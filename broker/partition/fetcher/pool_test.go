@@ -9,7 +9,8 @@ import (
 
 // testPool returns the pool of a peer that requests at most 10 MiB of records.
 func testPool() (p *pool, back func(...[]byte)) {
-	p = &pool{wholeBytesMax: (&Config{AnswerBytes: 10 << 20}).wholeBytesMax(), freed: func() {}}
+	f := &Fetcher{cfg: Config{AnswerBytes: 10 << 20}}
+	p = &pool{wholeBytesMax: f.cfg.wholeBytesMax(), allotment: f.allotment, freed: func() {}}
 	return p, func(bodies ...[]byte) {
 		for _, b := range bodies {
 			p.use(b)

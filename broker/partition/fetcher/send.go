@@ -116,7 +116,7 @@ func (p *peer) appendFetch(l *link, brokerEpoch int64, asks []sentFetch) []byte 
 	b := appendHeader(p.body[:0], keyFetch, fetchVersion, l.correlation+1, true)
 	b = be.AppendUint32(b, uint32(p.f.cfg.WaitMax.Milliseconds()))
 	b = be.AppendUint32(b, uint32(p.f.cfg.MinBytes))
-	b = be.AppendUint32(b, uint32(bound.Of("fetcher.response-bytes", p.f.cfg.AnswerBytes, 512, 16384)))
+	b = be.AppendUint32(b, uint32(bound.Of("fetcher.response-bytes", p.f.allotment().answerBytes, 512, 16384)))
 	b = append(b, 0) // isolation level
 	b = be.AppendUint32(b, uint32(l.session))
 	b = be.AppendUint32(b, uint32(l.epoch))
@@ -173,7 +173,7 @@ func (p *peer) appendFetch(l *link, brokerEpoch int64, asks []sentFetch) []byte 
 
 // appendPartitionTags ends a partition of a request with the durable end and the window of a stream.
 func (p *peer) appendPartitionTags(b []byte, s *sentFetch) []byte {
-	window, tags := p.f.cfg.WindowBytes, byte(1)
+	window, tags := p.f.allotment().windowBytes, byte(1)
 	if window > 0 {
 		tags++
 	}

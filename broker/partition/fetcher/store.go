@@ -65,7 +65,10 @@ func (t *responseParser) hold(h *shard.Handle, a *replica.Answer, records []byte
 	if t.receiver == nil || ref == nil && !t.receiver.Holds(h.ID) {
 		return false
 	}
-	t.held = append(t.held, receive.Response[held]{Partition: h.ID, Reference: ref, Value: held{h: h, answer: *a, records: slices.Clone(records)}})
+	t.held = append(t.held, receive.Response[held]{
+		Partition: h.ID, Reference: ref, Bytes: int64(len(records)),
+		Value: held{h: h, answer: *a, records: slices.Clone(records)},
+	})
 	return true
 }
 

@@ -3,6 +3,7 @@ package relay
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"sync"
 
@@ -87,6 +88,7 @@ func (r *Receiver[T]) Run() {
 			return
 		}
 		now := r.s.cfg.Clock.Mono()
+		r.machine.Limit(r.s.receiverBytes())
 		for _, apply := range events {
 			apply(now)
 		}
@@ -103,6 +105,13 @@ func (r *Receiver[T]) Run() {
 			return
 		}
 	}
+}
+
+// receiverBytes returns the memory for each running Receiver; see Config.MemoryBytes.
+func (s *Service) receiverBytes() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return 2 * min(s.cfg.MemoryBytes/int64(len(s.paths)), math.MaxInt64/2)
 }
 
 func (r *Receiver[T]) execute(ready *receive.Ready[T]) {

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +35,7 @@ const (
 	blockedMax = 16
 )
 
-// Config configures a Service. All fields except FormerStore, Lifetime and Life must be set.
+// Config configures a Service. All fields except FormerStore, Lifetime, MemoryBytes and Life must be set.
 type Config struct {
 	NodeID    int32
 	ClusterID string
@@ -55,6 +56,9 @@ type Config struct {
 	LagMax time.Duration
 	// Lifetime is how long the broker keeps its bundles. The default is two minutes.
 	Lifetime time.Duration
+	// MemoryBytes limits the bundles that wait for their upload. The downloads from all leaders get twice as much,
+	// because each leader may fill its own memory. Beyond either limit, records use the network.
+	MemoryBytes int64
 }
 
 // Service is the store path of a broker that has a rack.
@@ -90,12 +94,14 @@ type Service struct {
 // New returns an idle Service. The caller must call Close.
 func New(cfg Config) *Service {
 	cfg.Lifetime = cmp.Or(cfg.Lifetime, defaultLifetime)
+	cfg.MemoryBytes = cmp.Or(cfg.MemoryBytes, math.MaxInt64)
 	ctx, cancel := context.WithCancel(context.Background())
 	forget := cfg.Life.OnEnd(cancel)
 	s := &Service{
 		cfg: cfg, timeout: min(longestTimeout, cfg.LagMax/lagShare), ctx: ctx,
 		packer: bundle.NewPacker(binary.BigEndian.Uint64(cfg.Incarnation[8:])), uploads: map[bundle.ID]*upload{},
 	}
+	s.packer.Limit(cfg.MemoryBytes)
 	s.cadence.Interval = s.timeout / intervalShare
 	s.cancel = func() {
 		cancel()

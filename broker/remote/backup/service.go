@@ -32,6 +32,8 @@ import (
 const (
 	// objectBytesDefault is the size at which an object is uploaded.
 	objectBytesDefault = 16 << 20
+	// objectFloor is the smallest such size. Smaller objects would cost too many requests.
+	objectFloor = 1 << 20
 	// storeAttempts is the number of attempts of a store request. The next cut retries after that.
 	storeAttempts = 4
 	// requestTimeout limits a request to a broker or to the controller, outside a hold.
@@ -94,6 +96,12 @@ type Service struct {
 	asked chan struct{}
 	mu    sync.Mutex
 	view  view
+}
+
+// ObjectBytesWithin returns the size of an object with which an upload fits into memoryBytes.
+func ObjectBytesWithin(memoryBytes int64) int {
+	const filling = 2 // the current log's object, and the pack
+	return int(min(objectBytesDefault, max(memoryBytes/(putsMax+filling), objectFloor)))
 }
 
 // Start starts the service.

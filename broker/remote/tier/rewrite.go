@@ -114,20 +114,23 @@ func (j *job) rewriteObject(old *format.Ref) (format.Ref, error) {
 	if err != nil {
 		return *old, err
 	}
-	data, err := catalog.Chunks(catalog.FullName(root, old.Name), index.Chunks)
-	if err != nil {
-		return *old, err
-	}
 	var b format.Builder
 	changed := false
-	for _, c := range index.Chunks {
-		before := data[c.Position:][:c.Bytes]
-		after, err := transformAll(before, j.rewrite.transform)
-		if err == nil {
-			changed, err = changed || !bytes.Equal(before, after), b.Add(after, j.state.LeaderEpoch)
-		}
+	// An object from a node with more memory is read in pieces, so that only its replacement is whole in memory.
+	for piece := range slices.Chunk(index.Chunks, int(j.s.tuning.ObjectBytes/j.s.tuning.ChunkBytes)+1) {
+		data, err := catalog.Chunks(catalog.FullName(root, old.Name), piece)
 		if err != nil {
 			return *old, err
+		}
+		for _, c := range piece {
+			before := data[c.Position-piece[0].Position:][:c.Bytes]
+			after, err := transformAll(before, j.rewrite.transform)
+			if err == nil {
+				changed, err = changed || !bytes.Equal(before, after), b.Add(after, j.state.LeaderEpoch)
+			}
+			if err != nil {
+				return *old, err
+			}
 		}
 	}
 	if b.Start() != old.Start || b.End() != old.End {

@@ -22,12 +22,18 @@ const (
 	// batch is decompressed at a time. Many large batches therefore use no more memory than one,
 	// and they delay only each other.
 	decompressedLargeMax = batch.DefaultMaxDecompressed
+	// producedFloor is the decompressed size up to which a node with any memory limit accepts a batch.
+	producedFloor = 2 * decompressedMediumMax
+	// The small and the medium pool each get 1/codecPoolShare of the memory for one large batch.
+	codecPoolShare = 4
 )
 
 // decompressors holds the pools that validate compressed batches, ordered by batch size. A caller
 // waits if its pool has no free slot.
 type decompressors struct {
-	sizes [3]codecPool
+	// The last two sizes share one slot. Only stored batches may have the last size, because a node with more
+	// memory may have accepted them.
+	sizes [4]codecPool
 }
 
 // codecPool limits the concurrent decompressions of one size class to the capacity of free. Each
@@ -44,13 +50,23 @@ func (p *codecPool) open(n int, limits batch.Limits) {
 	}
 }
 
-func newDecompressors() *decompressors {
+// newDecompressors returns the pools for a node that has batchBytes for one large batch.
+func newDecompressors(batchBytes int64) *decompressors {
+	slots := func(most int, bytes int64) int { return int(min(int64(most), max(batchBytes/codecPoolShare/bytes, 1))) }
+	small := slots(min(runtime.GOMAXPROCS(0), decompressionsMax), decompressedSmallMax)
+	medium := slots(decompressionsMedium, decompressedMediumMax)
+	produced := int(min(max(batchBytes, producedFloor), decompressedLargeMax))
 	d := &decompressors{}
-	d.sizes[0].open(min(runtime.GOMAXPROCS(0), decompressionsMax), batch.Limits{MaxDecompressed: decompressedSmallMax})
-	d.sizes[1].open(decompressionsMedium, batch.Limits{MaxDecompressed: decompressedMediumMax, AtOnce: true})
-	d.sizes[2].open(1, batch.Limits{MaxDecompressed: decompressedLargeMax, AtOnce: true})
+	d.sizes[0].open(small, batch.Limits{MaxDecompressed: decompressedSmallMax})
+	d.sizes[1].open(medium, batch.Limits{MaxDecompressed: decompressedMediumMax, AtOnce: true})
+	d.sizes[2].open(1, batch.Limits{MaxDecompressed: produced, AtOnce: true})
+	d.sizes[3].limits = batch.Limits{MaxDecompressed: decompressedLargeMax, AtOnce: true}
+	d.sizes[3].free = d.sizes[2].free
 	return d
 }
+
+// keeps reports whether the pool's slots keep their codecs between batches.
+func (p *codecPool) keeps() bool { return p.limits.MaxDecompressed <= decompressedMediumMax }
 
 // pool returns the pool for an attempt. The larger ones keep a CPU busy for milliseconds.
 func (d *decompressors) pool(attempt int) *codecPool {
@@ -69,7 +85,7 @@ func (d *decompressors) validate(raw []byte, policy batch.Policy, now int64, bud
 		return batch.Validate(nil, raw, policy, now)
 	}
 	rewrites := policy.Recompress && codecOf(raw) != policy.Target.Codec
-	for i := range d.sizes {
+	for i := range len(d.sizes) - 1 {
 		p := d.pool(i)
 		codecs := <-p.free
 		for rewrites && budget.full() { // checked while holding a slot, so the budget is exceeded by at most one batch per slot
@@ -83,8 +99,12 @@ func (d *decompressors) validate(raw []byte, policy batch.Policy, now int64, bud
 		budget.add(info.Rewritten)
 		p.free <- codecs
 		if err == nil || !errors.Is(err, batch.ErrTooLarge) {
-			break
+			return info, err
 		}
+	}
+	var rejection *batch.Error
+	if d.sizes[2].limits.MaxDecompressed < decompressedLargeMax && errors.As(err, &rejection) {
+		rejection.Message += ": send smaller batches, or raise the broker's memory limit"
 	}
 	return info, err
 }
@@ -95,7 +115,7 @@ func (p *codecPool) validate(codecs *batch.Codecs, raw []byte, policy batch.Poli
 		codecs = batch.NewCodecs(p.limits)
 	}
 	info, err := batch.Validate(codecs, raw, policy, now)
-	if p.limits.MaxDecompressed < decompressedLargeMax {
+	if p.keeps() {
 		return info, codecs, err
 	}
 	// Free this batch's memory before the next batch allocates as much, and keep it from raising
@@ -130,7 +150,7 @@ func (d *decompressors) withBody(h batch.Header, raw []byte, use func(body []byt
 		if body, err = codecs.Body(h, raw); err == nil {
 			err = use(body)
 		}
-		if p.limits.MaxDecompressed == decompressedLargeMax {
+		if !p.keeps() {
 			codecs = nil
 		}
 		p.free <- codecs

@@ -1,8 +1,10 @@
 package api
 
 import (
+	"errors"
 	"math"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/broker/storage/batch"
@@ -11,7 +13,7 @@ import (
 // A batch of a few megabytes does not wait for a very large batch and does not force a garbage
 // collection.
 func TestMediumBatchesDoNotWaitForLargeOnes(t *testing.T) {
-	d := newDecompressors()
+	d := newDecompressors(math.MaxInt64)
 	giants := d.sizes[len(d.sizes)-1].free
 	<-giants
 	policy := batch.Policy{ProduceVersion: 9, MaxMessageBytes: 1 << 20, BeforeMaxMs: math.MaxInt64, AfterMaxMs: math.MaxInt64}
@@ -32,5 +34,22 @@ func TestMediumBatchesDoNotWaitForLargeOnes(t *testing.T) {
 	giants <- nil
 	if n := validate(2 * decompressedMediumMax); n != 1 {
 		t.Errorf("%d collections for a very large batch", n)
+	}
+}
+
+func TestMemoryLimitRejectsOnlyProducedBatches(t *testing.T) {
+	d, raw := newDecompressors(producedFloor), zeros(t, producedFloor+1)
+	policy := batch.Policy{ProduceVersion: 9, MaxMessageBytes: 1 << 20, BeforeMaxMs: math.MaxInt64, AfterMaxMs: math.MaxInt64}
+	_, err := d.validate(raw, policy, 0, nil, nil)
+	var rejection *batch.Error
+	if !errors.As(err, &rejection) || !strings.Contains(rejection.Message, "memory limit") {
+		t.Errorf("a produced batch: %v", err)
+	}
+	h, err := batch.ParseHeader(raw)
+	if err == nil {
+		err = d.withBody(h, raw, func([]byte) error { return nil })
+	}
+	if err != nil {
+		t.Errorf("a stored batch: %v", err)
 	}
 }

@@ -30,9 +30,10 @@ type dirBudgets struct {
 	frames    dirBudget // request frames that batches point into; unused with a single log directory
 }
 
-func newDirBudgets(requestBytes int64) *dirBudgets {
+// newDirBudgets returns the budgets of one directory. batchBytes is its part of Config.BatchBytes.
+func newDirBudgets(requestBytes, batchBytes int64) *dirBudgets {
 	return &dirBudgets{
-		rewritten: dirBudget{max: rewrittenBytesMax},
+		rewritten: dirBudget{max: int(min(rewrittenBytesMax, batchBytes/codecPoolShare))},
 		frames:    dirBudget{max: int(requestBytes / frameShare)},
 	}
 }

@@ -5,7 +5,7 @@ import "testing"
 // A directory counts as stalled if it releases nothing during a long wait, and recovers with the
 // next release.
 func TestStallDetection(t *testing.T) {
-	budget := &newDirBudgets(4 * frameShare).frames
+	budget := &newDirBudgets(4*frameShare, 0).frames
 	batch := make([]byte, 1)
 	for budget.tryAdd(batch) {
 	}

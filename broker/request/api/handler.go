@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -60,6 +61,8 @@ type Config struct {
 	// RequestBytes and RecordBytes are the node's memory for requests, and for the records of responses.
 	// SessionBytes is the memory for fetch sessions. Zero selects the setting or the default.
 	RequestBytes, RecordBytes, SessionBytes int64
+	// BatchBytes is the memory for the decompressed records of one produced batch. Zero sets no limit.
+	BatchBytes int64
 	// Layers returns the configuration layers of a topic in an image, or those of the broker if
 	// topic is empty.
 	Layers func(img *metaimage.Image, topic string) config.Layers
@@ -167,9 +170,10 @@ func New(cfg Config) *Handler {
 	if cfg.Tenants == nil {
 		cfg.Tenants = &access.Tenants{}
 	}
+	cfg.BatchBytes = cmp.Or(cfg.BatchBytes, math.MaxInt64)
 	budgets := make(map[*logdir.Dir]*dirBudgets, len(cfg.Dirs))
 	for _, d := range cfg.Dirs {
-		budgets[d] = newDirBudgets(cmp.Or(cfg.RequestBytes, cfg.Settings.RequestMemoryBytes))
+		budgets[d] = newDirBudgets(cmp.Or(cfg.RequestBytes, cfg.Settings.RequestMemoryBytes), cfg.BatchBytes/int64(len(cfg.Dirs)))
 	}
 	h := &Handler{
 		cfg: cfg, servesConsumerGroups: servesConsumerGroups(cfg.Settings), guard: newGuard(), rules: brokerRules(),
@@ -182,7 +186,7 @@ func New(cfg Config) *Handler {
 			Clock: cfg.Clock, Entropy: cfg.Entropy, PartitionsMax: requestElementsMax,
 			Throttle: cfg.Throttle, ArrivalMax: cfg.ArrivalMax,
 		}),
-		unpack: newDecompressors(), budgets: budgets, creating: make(map[*coord.Kind]chan string), wanted: newWantedTopics(),
+		unpack: newDecompressors(cfg.BatchBytes), budgets: budgets, creating: make(map[*coord.Kind]chan string), wanted: newWantedTopics(),
 		confirmations: confirmations{wake: make(chan struct{}, 1)},
 	}
 	h.fetchMemory.SetSize(cfg.RecordBytes)

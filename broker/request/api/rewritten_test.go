@@ -36,8 +36,8 @@ func rewrittenTo(codec batch.Codec, sizeMax int) batch.Policy {
 func TestRewrittenBatchesWaitForBudget(t *testing.T) {
 	const size = 1 << 20
 	small := zeros(t, size)
-	d := newDecompressors()
-	budget := &newDirBudgets(0).rewritten
+	d := newDecompressors(math.MaxInt64)
+	budget := &newDirBudgets(0, math.MaxInt64).rewritten
 	policy := rewrittenTo(batch.CodecNone, 2*size)
 	var held []buffer.Slice
 	letGo := func() bool {
@@ -66,8 +66,8 @@ func TestRewrittenBatchesWaitForBudget(t *testing.T) {
 // has the topic's codec is not charged and does not wait.
 func TestRewrittenBatchesAreChargedTheirSize(t *testing.T) {
 	const size = 1 << 20
-	d, small := newDecompressors(), zeros(t, size)
-	budget := &newDirBudgets(0).rewritten
+	d, small := newDecompressors(math.MaxInt64), zeros(t, size)
+	budget := &newDirBudgets(0, math.MaxInt64).rewritten
 	info, err := d.validate(bytes.Clone(small), rewrittenTo(batch.CodecGzip, size), 0, budget, nil)
 	if err != nil || info.Rewritten == nil || budget.bytes > size/100 {
 		t.Errorf("%d bytes take %d, %v", len(info.Rewritten), budget.bytes, err)

@@ -43,4 +43,6 @@ type Broker struct {
 	// Topic is the registry's topic, and Read sends a request to its leader.
 	Topic string
 	Read  func(ctx context.Context, r Read) (*Page, error)
+	// ParsedBytes limits the memory of parsed schemas. Zero selects the default.
+	ParsedBytes int64
 }

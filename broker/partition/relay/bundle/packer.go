@@ -28,6 +28,7 @@ type Packer struct {
 	next    uint64     // the number of the next bundle
 	pending []*pending // oldest first; only the last can be open
 	bytes   int        // of all pending bundles
+	limit   int        // of bytes
 }
 
 // stage is the state of a pending bundle.
@@ -88,7 +89,10 @@ type batchKey struct {
 
 // NewPacker returns a Packer whose bundles are numbered from first. A random value keeps the names of a
 // broker's incarnations apart.
-func NewPacker(first uint64) *Packer { return &Packer{next: first} }
+func NewPacker(first uint64) *Packer { return &Packer{next: first, limit: budgetBytes} }
+
+// Limit sets the memory for the pending bundles. It cannot exceed the default.
+func (p *Packer) Limit(bytes int64) { p.limit = int(min(bytes, budgetBytes)) }
 
 // Add returns the pieces that hold a partition's records for a follower. It copies the batches that no pending
 // bundle has yet, so that one bundle serves all followers. It returns nil if the records must use the network,
@@ -126,7 +130,7 @@ func wholeBatches(records []byte) bool {
 }
 
 func (p *Packer) fits(bytes int) bool {
-	if p.bytes+bytes > bound.Of("bundle.budget-bytes", budgetBytes, 1024, 65536) {
+	if p.bytes+bytes > bound.Of("bundle.budget-bytes", p.limit, 1024, 65536) {
 		mark.Hit("bundle.budget-full")
 		return false
 	}

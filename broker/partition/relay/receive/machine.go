@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// budgetBytes limits the downloads from one leader that are running or are still needed.
+	// budgetBytes limits the downloads from one leader that are running or are still needed, together with
+	// the records that wait behind them.
 	budgetBytes = 256 << 20
 	// never is the wait of a Machine that only an event can change.
 	never = time.Hour
@@ -31,6 +32,7 @@ var (
 type Response[T any] struct {
 	Partition kafka.TopicPartition
 	Reference *bundle.Reference // nil if the response needs no bundle
+	Bytes     int64             // of the records that Value holds
 	Value     T
 }
 
@@ -57,6 +59,8 @@ type Machine[T any] struct {
 	order    []kafka.TopicPartition // the keys of queues
 	probe    *bundle.Reference
 	bundles  []*needed
+	queued   int64 // the sum of Response.Bytes in queues
+	limit    int64 // of bytes
 	// releasable is set if the front of a queue may no longer wait.
 	releasable bool
 	ready      Ready[T]
@@ -73,8 +77,11 @@ type needed struct {
 
 // New returns a Machine that waits at most timeout for a bundle.
 func New[T any](timeout time.Duration) *Machine[T] {
-	return &Machine[T]{fallback: newFallback(timeout), queues: map[kafka.TopicPartition][]Response[T]{}}
+	return &Machine[T]{fallback: newFallback(timeout), queues: map[kafka.TopicPartition][]Response[T]{}, limit: budgetBytes}
 }
+
+// Limit sets the memory for later downloads and responses. It cannot exceed the default.
+func (m *Machine[T]) Limit(bytes int64) { m.limit = min(bytes, budgetBytes) }
 
 // Fallback returns a copy of the state that selects the path.
 func (m *Machine[T]) Fallback() Fallback { return m.fallback }
@@ -92,6 +99,10 @@ func (m *Machine[T]) Receive(now clock.Mono, r Response[T]) {
 		m.releasable = m.releasable || m.arrived(r.Reference)
 	}
 	m.queues[r.Partition] = append(queue, r)
+	m.queued += r.Bytes
+	if r.Bytes > 0 && !m.fits(0) {
+		m.fail(now, ErrBudget)
+	}
 }
 
 // Probe starts to wait for a probe.
@@ -109,7 +120,7 @@ func (m *Machine[T]) Uploaded(now clock.Mono, u bundle.Upload) {
 	case b == nil || b.upload.Bytes() > 0:
 	case u.Bytes() == 0:
 		m.fail(now, ErrUpload)
-	case m.bytes()+u.Bytes() > bound.Of[int64]("receive.budget-bytes", budgetBytes, 4096, 262144):
+	case !m.fits(u.Bytes()):
 		m.fail(now, ErrBudget)
 	default:
 		b.upload = u
@@ -184,6 +195,7 @@ func (m *Machine[T]) releaseQueue(partition kafka.TopicPartition) error {
 			return err
 		}
 		m.ready.Deliveries = append(m.ready.Deliveries, Delivery[T]{Response: queue[0], Records: records})
+		m.queued -= queue[0].Bytes
 		queue[0] = Response[T]{}
 		queue = queue[1:]
 	}
@@ -225,6 +237,7 @@ func (m *Machine[T]) fail(now clock.Mono, cause error) {
 		}
 	}
 	clear(m.queues)
+	m.queued = 0
 	m.order = nil
 	m.probe = nil
 	m.bundles = nil
@@ -260,7 +273,13 @@ func (m *Machine[T]) find(id bundle.ID) *needed {
 	return nil
 }
 
+// fits reports whether the memory suffices for more bytes.
+func (m *Machine[T]) fits(more int64) bool {
+	return m.bytes()+more <= bound.Of("receive.budget-bytes", m.limit, 4096, 262144)
+}
+
 func (m *Machine[T]) bytes() (total int64) {
+	total = m.queued
 	for _, b := range m.bundles {
 		total += b.upload.Bytes()
 	}

@@ -235,3 +235,22 @@ func (f *follower) check(seed uint64, waiting map[byte][]string, arrival map[str
 	}
 	return ready.Wait
 }
+
+func TestWaitingRecordsCountTowardsTheLimit(t *testing.T) {
+	f := newFollower(t)
+	f.Limit(100)
+	records := func(name string) {
+		f.Receive(f.now, Response[string]{Partition: kafka.TopicPartition{Partition: 'a'}, Bytes: 60, Value: name})
+	}
+	f.receives("a1", 1)
+	records("a2")
+	f.arrives(1)
+	f.want("a1 a2")
+	f.receives("a3", 2)
+	records("a4")
+	f.want("")
+	records("a5")
+	if ready := f.want("a3? a4 a5"); !errors.Is(ready.Failure, ErrBudget) {
+		t.Errorf("the cause is %v", ready.Failure)
+	}
+}
