@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -63,9 +64,11 @@ func TestBrokerInASmallContainer(t *testing.T) {
 }
 
 // TestFollowerInASmallContainer lets a node catch up on a backlog of three times its memory, from two leaders.
+// Its disk is slower than the network.
 func TestFollowerInASmallContainer(t *testing.T) {
 	peer.Heavy(t)
 	const follower, partitions, records = 3, 32, 28
+	strace := peer.Program(t, "strace")
 	wrap := append(containerCommand(t), "env", "GOGC=", "GOMEMLIMIT=")
 	cluster := node.StartWrapped(t, func(int32) []string { return wrap })
 	s := &site{t: t, node: cluster.Node(1)}
@@ -79,7 +82,13 @@ func TestFollowerInASmallContainer(t *testing.T) {
 	for partition := range int32(partitions) {
 		s.must(s.produce(client, "backlog", partition, value, records))
 	}
-	s.must(cluster.Restart(follower))
+	s.must(cluster.Launch(follower))
+	heal, err := node.SlowDisk(strace, cluster.Node(follower).PID, node.Writes, 20*time.Millisecond)
+	if err != nil {
+		peer.Skip(t, "strace", err.Error())
+	}
+	defer func() { s.must(heal()) }()
+	s.must(cluster.AwaitReady(follower))
 	s.await(func() error {
 		topics, err := admin.ListTopics(t.Context(), "backlog")
 		inSync := 0

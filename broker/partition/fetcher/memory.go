@@ -1,5 +1,7 @@
 package fetcher
 
+import "github.com/moldau/moldau/internal/simhook/bound"
+
 // allotment is the memory for the responses of one leader. It only changes how much is fetched at a time.
 type allotment struct {
 	answerBytes int32 // of the records in one response
@@ -26,7 +28,8 @@ type Memory struct {
 
 // allot returns the allotment of each of a number of leaders.
 func (c *Config) allot(leaders int) allotment {
-	a := allotment{answerBytes: c.AnswerBytes, windowBytes: c.WindowBytes, pinnedBytes: pinnedBytesMax}
+	a := allotment{answerBytes: c.AnswerBytes, windowBytes: c.WindowBytes}
+	a.pinnedBytes = bound.Of[int64]("fetcher.pinned-bytes", pinnedBytesMax, 512, 16384)
 	if c.Memory.Bytes == 0 {
 		return a
 	}

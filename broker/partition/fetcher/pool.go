@@ -55,7 +55,7 @@ func (p *pool) share(frame *buffer.Frame, dir *logdir.Dir) *share {
 	d := p.pinned[dir]
 	d.bytes += int64(len(s.data.Bytes))
 	if !d.full {
-		d.limit = bound.Of("fetcher.pinned-bytes", p.allotment().pinnedBytes, 512, 16384)
+		d.limit = p.allotment().pinnedBytes
 		d.full = d.bytes > d.limit
 	}
 	p.pinned[dir] = d

@@ -32,7 +32,7 @@ func (c *Conn) readFrame() (frame *buffer.Frame, queued clock.Mono, err error) {
 			return nil, 0, err
 		}
 	}
-	if c.Raw == nil && declared >= keyBytes {
+	if c.Raw == nil && declared >= keyLen {
 		if queued, err = c.awaitPipeline(); err != nil {
 			return nil, 0, err
 		}
@@ -45,13 +45,13 @@ func (c *Conn) readFrame() (frame *buffer.Frame, queued clock.Mono, err error) {
 	return frame, queued, err
 }
 
-// keyBytes is the size of the API key, with which a request starts.
-const keyBytes = 2
+// keyLen is the size of the API key, with which a request starts.
+const keyLen = 2
 
 // awaitPipeline waits until the connection may serve the next request, and returns when the wait began, or 0.
 // The request has no memory yet, because the wait does not end while the client reads no responses.
 func (c *Conn) awaitPipeline() (queued clock.Mono, err error) {
-	if err := c.fill(4 + keyBytes); err != nil {
+	if err := c.fill(4 + keyLen); err != nil {
 		return 0, err
 	}
 	key := int16(binary.BigEndian.Uint16(c.in[c.inFrom+4:]))

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"math"
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
@@ -28,7 +29,7 @@ type Packer struct {
 	next    uint64     // the number of the next bundle
 	pending []*pending // oldest first; only the last can be open
 	bytes   int        // of all pending bundles
-	limit   int        // of bytes
+	limit   int64      // of bytes, besides budgetBytes
 }
 
 // stage is the state of a pending bundle.
@@ -89,10 +90,10 @@ type batchKey struct {
 
 // NewPacker returns a Packer whose bundles are numbered from first. A random value keeps the names of a
 // broker's incarnations apart.
-func NewPacker(first uint64) *Packer { return &Packer{next: first, limit: budgetBytes} }
+func NewPacker(first uint64) *Packer { return &Packer{next: first, limit: math.MaxInt64} }
 
 // Limit sets the memory for the pending bundles. It cannot exceed the default.
-func (p *Packer) Limit(bytes int64) { p.limit = int(min(bytes, budgetBytes)) }
+func (p *Packer) Limit(bytes int64) { p.limit = bytes }
 
 // Add returns the pieces that hold a partition's records for a follower. It copies the batches that no pending
 // bundle has yet, so that one bundle serves all followers. It returns nil if the records must use the network,
@@ -130,7 +131,7 @@ func wholeBatches(records []byte) bool {
 }
 
 func (p *Packer) fits(bytes int) bool {
-	if p.bytes+bytes > bound.Of("bundle.budget-bytes", p.limit, 1024, 65536) {
+	if int64(p.bytes+bytes) > min(p.limit, bound.Of[int64]("bundle.budget-bytes", budgetBytes, 1024, 65536)) {
 		mark.Hit("bundle.budget-full")
 		return false
 	}

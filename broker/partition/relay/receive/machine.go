@@ -2,6 +2,7 @@ package receive
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -60,7 +61,7 @@ type Machine[T any] struct {
 	probe    *bundle.Reference
 	bundles  []*needed
 	queued   int64 // the sum of Response.Bytes in queues
-	limit    int64 // of bytes
+	limit    int64 // of bytes, besides budgetBytes
 	// releasable is set if the front of a queue may no longer wait.
 	releasable bool
 	ready      Ready[T]
@@ -77,11 +78,13 @@ type needed struct {
 
 // New returns a Machine that waits at most timeout for a bundle.
 func New[T any](timeout time.Duration) *Machine[T] {
-	return &Machine[T]{fallback: newFallback(timeout), queues: map[kafka.TopicPartition][]Response[T]{}, limit: budgetBytes}
+	return &Machine[T]{
+		fallback: newFallback(timeout), queues: map[kafka.TopicPartition][]Response[T]{}, limit: math.MaxInt64,
+	}
 }
 
 // Limit sets the memory for later downloads and responses. It cannot exceed the default.
-func (m *Machine[T]) Limit(bytes int64) { m.limit = min(bytes, budgetBytes) }
+func (m *Machine[T]) Limit(bytes int64) { m.limit = bytes }
 
 // Fallback returns a copy of the state that selects the path.
 func (m *Machine[T]) Fallback() Fallback { return m.fallback }
@@ -275,7 +278,7 @@ func (m *Machine[T]) find(id bundle.ID) *needed {
 
 // fits reports whether the memory suffices for more bytes.
 func (m *Machine[T]) fits(more int64) bool {
-	return m.bytes()+more <= bound.Of("receive.budget-bytes", m.limit, 4096, 262144)
+	return m.bytes()+more <= min(m.limit, bound.Of[int64]("receive.budget-bytes", budgetBytes, 4096, 262144))
 }
 
 func (m *Machine[T]) bytes() (total int64) {
