@@ -18,7 +18,9 @@ func BenchmarkOneMore(b *testing.B) {
 		add     func(c *client, from, to int)
 	}{
 		{"user quota", 100_000, func(c *client, from, to int) { c.addQuotas("user", "producer_byte_rate", from, to) }},
-		{"IP quota", 100_000, func(c *client, from, to int) { c.addQuotas("ip", "connection_creation_rate", from, to) }},
+		{"IP quota", 100_000, func(c *client, from, to int) {
+			c.addQuotas("ip", "connection_creation_rate", from, to)
+		}},
 		{"SCRAM user", 100_000, (*client).addScramUsers},
 		{"tenant", 900, (*client).addTenants}, // a cluster has at most 1,000
 		{"topic config", 100_000, (*client).addTopicConfigs},

@@ -34,7 +34,9 @@ func moldauEntries() []Entry {
 		{Name: "moldau.disk.tail.bytes", Type: Long, Scope: ScopeBroker, Default: value("134217728"), Valid: atLeast{0}, Importance: Medium,
 			Doc: "The maximum memory for the newest records of busy partitions, which are written to their segments in large pieces. Each partition that receives more than 512 KiB per second needs 1 MiB. A sixteenth is for slower partitions with at least 16 small appends per second, which need 64 KiB each. Other partitions use the page cache. Unless it is set, it is at most a sixteenth of the memory limit of the process."},
 		{Name: "moldau.replica.stream.window.bytes", Type: Int, Scope: ScopeBroker, Default: value("16777216"), Valid: atLeast{0}, Importance: Low,
-			Doc: "How many bytes a leader may send to one of this broker's log directories without a request, before the broker reports them as stored. With 0, the broker requests all records, which needs more CPU time and never uses the object store. The guarantees are the same. " +
+			Doc: "How many bytes a leader may send to one of this broker's log directories without a request, " +
+				"before the broker reports them as stored. With 0, the broker requests all records, " +
+				"which needs more CPU time and never uses the object store. The guarantees are the same. " +
 				"Unless it is set, a small memory limit of the process lowers it."},
 		{Name: "moldau.audit.file", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium,
 			Doc: "The audit log file, which records changes and denied requests with their principals as JSON lines. Verify it with 'moldau audit verify'. An empty value disables the audit log."},

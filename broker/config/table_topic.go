@@ -52,7 +52,9 @@ func topicEntries() []Entry {
 			Doc:      "The maximum time that a record can remain ineligible for compaction."},
 		{Name: "max.decompressed.message.bytes", Type: Int, Scope: ScopeTopic, Default: value("2147483639"), Valid: between{1, 2147483639}, Dynamic: Cluster, Importance: Medium,
 			Synonyms: []Synonym{{"max.decompressed.message.bytes", 1}},
-			Doc:      "The maximum decompressed size of a record in a compressed batch. A batch that decompresses to more than 128 MiB is always rejected. A broker with little memory has a lower limit."},
+			Doc: "The maximum decompressed size of a record in a compressed batch. " +
+				"A batch that decompresses to more than 128 MiB is always rejected. " +
+				"A broker with little memory has a lower limit."},
 		{Name: "max.message.bytes", Type: Int, Scope: ScopeTopic, Default: value("1048588"), Valid: atLeast{0}, Dynamic: Cluster, Importance: Medium,
 			Synonyms: []Synonym{{"message.max.bytes", 1}},
 			Doc:      "The maximum size of a record batch, after compression."},

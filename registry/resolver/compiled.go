@@ -93,7 +93,9 @@ func (cache *compiledCache) load(c *compiled) *form {
 	cache.parsedBytes += parsedBytesPerByte * c.textBytes
 	limit := min(cmp.Or(cache.broker.ParsedBytes, parsedBytesMax), parsedBytesMax)
 	for cache.parsedBytes > limit && len(cache.loaded) >= parsedLenMin {
-		oldest := slices.MinFunc(cache.loaded, func(a, b *compiled) int { return cmp.Compare(a.used.Load(), b.used.Load()) })
+		oldest := slices.MinFunc(cache.loaded, func(a, b *compiled) int {
+			return cmp.Compare(a.used.Load(), b.used.Load())
+		})
 		cache.loaded = slices.DeleteFunc(cache.loaded, func(other *compiled) bool { return other == oldest })
 		cache.parsedBytes -= parsedBytesPerByte * oldest.textBytes
 		oldest.form.Store(nil)
@@ -107,7 +109,9 @@ func (cache *compiledCache) load(c *compiled) *form {
 
 func (c *compiled) newForm() *form {
 	s, f := c.stored, &form{}
-	f.parsed = sync.OnceValues(func() (schema.Schema, error) { return schema.ParseStored(s.Type, s.Text, s.Sources...) })
+	f.parsed = sync.OnceValues(func() (schema.Schema, error) {
+		return schema.ParseStored(s.Type, s.Text, s.Sources...)
+	})
 	f.validator = sync.OnceValues(func() (func([]byte, *int) error, error) {
 		parsed, err := f.parsed()
 		if err != nil {

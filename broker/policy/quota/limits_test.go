@@ -29,7 +29,8 @@ func TestChangesGiveTheSameLimitsAsTheWholeImage(t *testing.T) {
 			img := images[rapid.IntRange(0, len(images)-1).Draw(t, "image")]
 			limits = limits.At(img)
 			got, want := limits, Of(img)
-			if got.mutations != want.mutations || !maps.Equal(maps.Collect(got.of.All()), maps.Collect(want.of.All())) ||
+			if got.mutations != want.mutations ||
+				!maps.Equal(maps.Collect(got.of.All()), maps.Collect(want.of.All())) ||
 				!maps.Equal(maps.Collect(got.addresses.All()), maps.Collect(want.addresses.All())) {
 				t.Fatalf("got %+v, want %+v", got, want)
 			}

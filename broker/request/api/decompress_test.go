@@ -39,7 +39,9 @@ func TestMediumBatchesDoNotWaitForLargeOnes(t *testing.T) {
 
 func TestMemoryLimitRejectsOnlyProducedBatches(t *testing.T) {
 	d, raw := newDecompressors(producedFloor), zeros(t, producedFloor+1)
-	policy := batch.Policy{ProduceVersion: 9, MaxMessageBytes: 1 << 20, BeforeMaxMs: math.MaxInt64, AfterMaxMs: math.MaxInt64}
+	policy := batch.Policy{
+		ProduceVersion: 9, MaxMessageBytes: 1 << 20, BeforeMaxMs: math.MaxInt64, AfterMaxMs: math.MaxInt64,
+	}
 	_, err := d.validate(raw, policy, 0, nil, nil)
 	var rejection *batch.Error
 	if !errors.As(err, &rejection) || !strings.Contains(rejection.Message, "memory limit") {

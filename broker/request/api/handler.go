@@ -173,7 +173,8 @@ func New(cfg Config) *Handler {
 	cfg.BatchBytes = cmp.Or(cfg.BatchBytes, math.MaxInt64)
 	budgets := make(map[*logdir.Dir]*dirBudgets, len(cfg.Dirs))
 	for _, d := range cfg.Dirs {
-		budgets[d] = newDirBudgets(cmp.Or(cfg.RequestBytes, cfg.Settings.RequestMemoryBytes), cfg.BatchBytes/int64(len(cfg.Dirs)))
+		requestBytes := cmp.Or(cfg.RequestBytes, cfg.Settings.RequestMemoryBytes)
+		budgets[d] = newDirBudgets(requestBytes, cfg.BatchBytes/int64(len(cfg.Dirs)))
 	}
 	h := &Handler{
 		cfg: cfg, servesConsumerGroups: servesConsumerGroups(cfg.Settings), guard: newGuard(), rules: brokerRules(),
@@ -186,7 +187,8 @@ func New(cfg Config) *Handler {
 			Clock: cfg.Clock, Entropy: cfg.Entropy, PartitionsMax: requestElementsMax,
 			Throttle: cfg.Throttle, ArrivalMax: cfg.ArrivalMax,
 		}),
-		unpack: newDecompressors(cfg.BatchBytes), budgets: budgets, creating: make(map[*coord.Kind]chan string), wanted: newWantedTopics(),
+		unpack: newDecompressors(cfg.BatchBytes), budgets: budgets,
+		creating: make(map[*coord.Kind]chan string), wanted: newWantedTopics(),
 		confirmations: confirmations{wake: make(chan struct{}, 1)},
 	}
 	h.fetchMemory.SetSize(cfg.RecordBytes)

@@ -251,7 +251,7 @@ func (c *Conn) respond(req *Request, body Body) error {
 	t.worked = c.now()
 	t.completed, t.taken = t.worked, t.worked
 	c.claim.send(t.worked)
-	queued, err := c.admit(1)
+	waited, err := c.admit(1)
 	if err != nil {
 		if s, ok := body.(Streamed); ok {
 			s.Sent()
@@ -261,7 +261,7 @@ func (c *Conn) respond(req *Request, body Body) error {
 	if body == nil {
 		return nil
 	}
-	if queued != 0 {
+	if waited {
 		t.taken = c.now()
 	}
 	if err := c.write(req, req.response(body)); err != nil {
@@ -284,23 +284,21 @@ func (c *Conn) pipelineLen(key int16) int {
 	return 1
 }
 
-// admit waits until the ring has fewer than limit requests. It returns when the wait began, or 0.
-func (c *Conn) admit(limit int) (queued clock.Mono, err error) {
+// admit waits until the ring has fewer than limit requests. It reports whether it had to wait.
+func (c *Conn) admit(limit int) (waited bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(c.ring) >= limit && !c.failed {
-		if queued == 0 {
-			queued = max(c.now(), 1)
-			if c.Producer != nil {
-				c.Producer.Hurry()
-			}
+		if !waited && c.Producer != nil {
+			c.Producer.Hurry()
 		}
+		waited = true
 		c.drained.Wait()
 	}
 	if c.failed {
-		return queued, transport.ErrClosed
+		return waited, transport.ErrClosed
 	}
-	return queued, nil
+	return waited, nil
 }
 
 // write sends one response from the reader goroutine. The ring must be empty.

@@ -25,7 +25,8 @@ func (c *Conn) readFrame() (frame *buffer.Frame, queued clock.Mono, err error) {
 	}
 	declared := int64(int32(binary.BigEndian.Uint32(c.in[c.inFrom:])))
 	if declared < 0 || declared > int64(c.srv.cfg.MaxFrameBytes) {
-		return nil, 0, errFrame{fmt.Sprintf("frame length %d is not between 0 and socket.request.max.bytes=%d", declared, c.srv.cfg.MaxFrameBytes)}
+		const text = "frame length %d is not between 0 and socket.request.max.bytes=%d"
+		return nil, 0, errFrame{fmt.Sprintf(text, declared, c.srv.cfg.MaxFrameBytes)}
 	}
 	if int(declared) > c.trusted { // a length alone gets no memory
 		if err := c.fill(min(4+int(declared), readBufferBytes)); err != nil {
@@ -58,9 +59,10 @@ func (c *Conn) awaitPipeline() (queued clock.Mono, err error) {
 	if key == keyDurableReport { // it bypasses waiting requests
 		return 0, nil
 	}
-	queued, err = c.admit(c.pipelineLen(key))
+	queued = c.now()
+	waited, err := c.admit(c.pipelineLen(key))
 	switch {
-	case err != nil || queued == 0:
+	case err != nil || !waited:
 		return 0, err
 	case c.draining.Load():
 		return 0, errDrained
