@@ -159,6 +159,8 @@ func startSupervised(t *testing.T) *supervised {
 	s.must(os.WriteFile(file, []byte(properties), 0o600))
 	options := node.Options{Flags: []string{"--with", "sql=" + file}, Env: []string{"GOGC=", "GOMEMLIMIT="}}
 	s.node = node.Start(t, options)
+	// The service of a killed node would still write to its state directory while the test removes it.
+	t.Cleanup(func() { s.must(s.node.Stop()) })
 	wait.For(t, waitTimeout, func() error {
 		_, err := post(s.url+"/ksql", "SHOW STREAMS;")
 		return err

@@ -17,7 +17,6 @@ import (
 
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/plan"
@@ -190,8 +189,7 @@ func TestReplaysOnServers(t *testing.T) {
 		if servers[i] != nil {
 			must(t, servers[i].Stop())
 		}
-		servers[i], err = sqltest.Start([]string{broker}, t.Output(), "moldau.http.log=none", "ksql.streams.auto.offset.reset=earliest",
-			"moldau.sql.partition.idle.ms=1000", "ksql.schema.registry.url=http://"+ports.Address(t))
+		servers[i], err = startServer(t, broker, "moldau.sql.partition.idle.ms=1000")
 		must(t, err)
 	}
 	for i := range servers {

@@ -36,7 +36,7 @@ func TestServer(t *testing.T) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(broker))
 	must(t, err)
 	defer cl.Close()
-	s, err := sqltest.Start([]string{broker}, t.Output(), "moldau.http.log=none", "ksql.streams.auto.offset.reset=earliest", "ksql.schema.registry.url=http://"+ports.Address(t))
+	s, err := startServer(t, broker)
 	must(t, err)
 	defer func() { must(t, s.Stop()) }()
 	for _, source := range sources {
@@ -65,6 +65,13 @@ func TestServer(t *testing.T) {
 			tr.await(t, want, func() []string { return query(t, s, "SELECT * FROM "+tr.plan.Sink.Name+";") })
 		})
 	}
+}
+
+// startServer starts a SQL server with ksqlDB's rules, which the batch equivalents of these trials emulate.
+func startServer(t *testing.T, broker string, properties ...string) (*sqltest.Server, error) {
+	properties = append(properties, "moldau.sql.rules=ksqldb", "moldau.http.log=none",
+		"ksql.streams.auto.offset.reset=earliest", "ksql.schema.registry.url=http://"+ports.Address(t))
+	return sqltest.Start([]string{broker}, t.Output(), properties...)
 }
 
 // await calls read until it returns the expected rows.
