@@ -157,5 +157,5 @@ func (a *App) newClient(more ...kgo.Opt) (*kgo.Client, error) {
 }
 
 func (c *Config) options(more ...kgo.Opt) []kgo.Opt {
-	return slices.Concat([]kgo.Opt{kgo.SeedBrokers(c.Brokers...)}, fetchlimit.Options(c.Memory), more, c.Client)
+	return fetchlimit.Wrap(c.Memory, slices.Concat([]kgo.Opt{kgo.SeedBrokers(c.Brokers...)}, more, c.Client))
 }

@@ -15,11 +15,12 @@ import (
 //   - the connection of internal/security/kerberos to the operating system, and its test KDC;
 //   - internal/security/masterkey, which reads key files and calls key servers for the injected master key;
 //   - internal/security/identity and internal/httpclient/awsconfig, which share the real clock and files with the clouds' libraries;
-//   - internal/client/kafkaclient/wake and violation, workarounds for franz-go that use that library's clock.
+//   - internal/client/kafkaclient/wake, violation and fetchlimit, workarounds for franz-go that use that library's clock.
 var directIOAllowed = []string{
 	"internal/simhook/simcore", "sim/internal/overlay", "sim/internal/engine", "sim/internal/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "streams",
 	"connect/connectors", "connect/internal/connectors", "connect/internal/conntest",
 	"connect/sdk/sdktest", "internal/client/kafkaclient/wake", "internal/client/kafkaclient/violation",
+	"internal/client/kafkaclient/fetchlimit",
 	// Like streams, these use the runtime's time and randomness, which the simulator replaces.
 	"sql/internal/engine", "sql/internal/rest", "sql/internal/function", "sql/internal/wasm", "internal/java/regex", "internal/java/timefmt",
 	"sql/internal/ksqltest", "sql/internal/sqltest", // test harnesses

@@ -57,7 +57,7 @@ func (h *Host) client(as []kgo.Opt, opts []kgo.Opt) (*kgo.Client, error) {
 	life, end := context.WithCancel(h.Life)
 	base := append(h.connectionOptions(life),
 		kgo.SeedBrokers(h.Brokers...), kgo.MetadataMinAge(250*time.Millisecond), kgo.WithLogger(clientLog{h.Logger}), wake.Option())
-	client, err := kgo.NewClient(slices.Concat(base, fetchlimit.Options(h.Memory), as, opts)...)
+	client, err := kgo.NewClient(fetchlimit.Wrap(h.Memory, slices.Concat(base, as, opts))...)
 	if err != nil {
 		end()
 		return nil, err

@@ -40,8 +40,9 @@ func (b *Budget) Acquire(ctx context.Context, bytes int) (release func(), err er
 	}
 }
 
-// admit starts the waiting steps that fit.
+// admit serves the waiting claims and steps that fit.
 func (b *Budget) admit() {
+	b.grant()
 	for len(b.waiting) > 0 {
 		w := b.waiting[0]
 		if b.acquired > 0 && b.acquired+w.bytes > b.sizeOf(steps) {

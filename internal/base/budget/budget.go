@@ -7,6 +7,7 @@
 //
 //	Account.Fit       for memory that can shrink, such as a cache. It never waits or fails.
 //	Account.Overdraw  for one item beyond that share. It fails, and its caller tries again later.
+//	Budget.Claim      for such an item, if its caller can wait for its turn.
 //	Account.Need      for memory that cannot shrink. It fails, and only its caller must stop.
 //	Budget.Acquire    for one step that needs no further memory to complete. It waits.
 //	Budget.Expand     for one step whose size is known only afterwards. It waits.
@@ -58,9 +59,10 @@ type Budget struct {
 	mu        sync.Mutex
 	accounts  [steps][]*Account
 	needed    int // the sum of Account.needed
-	overdrawn int // the sum of Account.overdrawn
+	overdrawn int // the sum of Account.overdrawn and of the granted claims
 	acquired  int
 	waiting   []*waiter // oldest first
+	claims    []*Claim  // not granted yet, oldest first
 }
 
 // New returns a budget that follows Go's memory limit. A process should call it once.

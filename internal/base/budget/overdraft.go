@@ -10,12 +10,16 @@ func (a *Account) Overdraw(bytes int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	others := b.overdrawn - a.overdrawn
-	size, _ := b.size()
-	if bytes > a.overdrawn && others > 0 && others+bytes > (size-b.needed)/2 {
+	if bytes > a.overdrawn && others > 0 && others+bytes > b.overdraftsMax() {
 		return false
 	}
 	a.setOverdraft(bytes)
 	return true
+}
+
+func (b *Budget) overdraftsMax() int {
+	size, _ := b.size()
+	return (size - b.needed) / 2
 }
 
 // Exceeds reports how many bytes the account already uses beyond its share.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/rest/internal/wire"
 )
 
@@ -44,7 +45,7 @@ func (m *meter) options(base *kgo.Client) []kgo.Opt {
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (*meter) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, conn net.Conn, _ error) {
-	if c, ok := conn.(*meteredConn); ok {
+	if c, ok := fetchlimit.Dialed(conn).(*meteredConn); ok {
 		c.broker.Store(broker.NodeID)
 	}
 }

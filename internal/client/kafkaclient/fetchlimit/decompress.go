@@ -26,11 +26,9 @@ func NewDecompressor(b *budget.Budget) *Decompressor {
 
 // bounded returns franz-go's decompressor with a limit, which only a client can set.
 func bounded(bytesMax int) kgo.Decompressor {
-	offline := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
-	client, _ := kgo.NewClient( // the options are valid
-		kgo.MaxDecompressBatchBytes(min(bytesMax, math.MaxInt32)), kgo.Dialer(offline), kgo.DisableClientMetrics())
-	defer client.Close()
-	return client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
+	offline := kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed })
+	limit := kgo.MaxDecompressBatchBytes(min(bytesMax, math.MaxInt32))
+	return valueOf(kgo.WithDecompressor, limit, offline).(kgo.Decompressor)
 }
 
 // Decompress implements kgo.Decompressor. The error for a batch above the limit matches budget.ErrExhausted.

@@ -1,12 +1,14 @@
 package fetchlimit
 
+import "github.com/moldau/moldau/internal/base/budget"
+
 const (
 	// expansionInitial is the memory that is assumed for each fetched byte until a batch has been read.
 	expansionInitial = 16
 	// floorBytes is the memory with which a client plans beyond its share, which can be 0.
 	floorBytes = 1 << 20
-	// certainBytesMax is the size of a batch that a client without records always gets. Otherwise, stalled readers
-	// could stop a service from reading its own state.
+	// certainBytesMax is the size of a batch or a response that a client without records always gets. Otherwise,
+	// stalled readers could stop all others.
 	certainBytesMax = 256 << 10
 )
 
@@ -17,6 +19,8 @@ type ledger struct {
 	inUse   bool // the application has polled records, and has not come back for more
 	// prior is the expansion of earlier responses. It falls slowly, because an underestimate wastes a fetch.
 	prior float64
+	// essential reports that the client gets a batch of any size when it has no records.
+	essential bool
 }
 
 // responses holds the last two responses of a broker.
@@ -26,6 +30,10 @@ type responses struct {
 	previous int // the memory of the response before it, if the application may still use its records
 	// finished reports that the application has come back to an empty client since the last batch.
 	finished bool
+	// reserved is the expected memory of a response that is being read, until its first batch is counted.
+	reserved int
+	// read reports that the reserved response has been read. It may have no batch.
+	read bool
 }
 
 type response struct{ batches, fetched, expanded int }
@@ -52,6 +60,22 @@ func (l *ledger) requested(broker int32) {
 		}
 	}
 	r.current = response{}
+	r.reserved = 0
+}
+
+// reserve records that the client starts to read a response.
+func (l *ledger) reserve(broker int32, bytes int) {
+	r := l.of(broker)
+	r.reserved = bytes
+	r.read = false
+}
+
+// reserved returns the memory of the responses that are being read.
+func (l *ledger) reserved() (bytes int) {
+	for _, r := range l.brokers {
+		bytes += r.reserved
+	}
+	return bytes
 }
 
 // received records a batch, given its compressed size and its memory.
@@ -59,6 +83,7 @@ func (l *ledger) received(broker int32, fetched, expanded int) {
 	r := l.of(broker)
 	r.current = response{r.current.batches + 1, r.current.fetched + fetched, r.current.expanded + expanded}
 	r.finished = false
+	r.reserved = 0
 }
 
 // polling records that the application is done with the records that it has polled. empty reports that the client
@@ -68,6 +93,9 @@ func (l *ledger) polling(empty bool) {
 	for i := range l.brokers {
 		l.brokers[i].previous = 0
 		l.brokers[i].finished = l.brokers[i].finished || empty
+		if empty && l.brokers[i].read {
+			l.brokers[i].reserved = 0
+		}
 	}
 }
 
@@ -98,7 +126,7 @@ const (
 func (l *ledger) judge(size, share int) verdict {
 	bytes, batches := l.held()
 	switch {
-	case bytes+size <= share, bytes == 0 && size <= certainBytesMax:
+	case bytes+size <= share, bytes == 0 && l.isCertain(size):
 		return take
 	case batches < len(l.brokers), bytes+size <= 2*(share+floorBytes): // the second tolerates errors of fetchBytes
 		return overdraw
@@ -106,12 +134,33 @@ func (l *ledger) judge(size, share int) verdict {
 	return postpone
 }
 
-// fetchBytes returns the limit for a fetch whose response fits into a share, together with those of the other
-// brokers, and with the previous ones.
-func (l *ledger) fetchBytes(share int) int {
+func (l *ledger) isCertain(size int) bool { return size <= certainBytesMax || l.essential }
+
+// judgeResponse decides on a response that has not been read, given its expected memory. The verdict is take, or
+// overdraw with the bytes to claim.
+func (l *ledger) judgeResponse(size, share int) (v verdict, excess int, urgency budget.Urgency) {
+	bytes, _ := l.held()
+	bytes += l.reserved()
+	switch {
+	case bytes+size <= share, bytes == 0 && l.isCertain(size):
+		return take, 0, 0
+	case bytes > 0:
+		urgency = budget.Ahead
+	}
+	return overdraw, min(size, bytes+size-share), urgency
+}
+
+// expansion returns the memory that is expected for each fetched byte.
+func (l *ledger) expansion() float64 {
 	expansion := max(1, l.prior)
 	for _, r := range l.brokers {
 		expansion = max(expansion, r.current.expansion())
 	}
-	return max(1, int(float64((share+floorBytes)/2/max(1, len(l.brokers)))/expansion))
+	return expansion
+}
+
+// fetchBytes returns the limit for a fetch whose response fits into some memory, together with those of the other
+// brokers, and with the previous ones.
+func (l *ledger) fetchBytes(memory int) int {
+	return max(1, int(float64(memory/2/max(1, len(l.brokers)))/l.expansion()))
 }

@@ -3,6 +3,7 @@ package fetchlimit
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,7 +23,7 @@ const shareBytesMax = 64 << 20
 var errPostponed = fmt.Errorf("the memory budget has no room for the batch yet: %w", kerr.RequestTimedOut)
 
 // Limiter keeps the records of one client within a budget. It sizes the fetches by the expansion of earlier ones, and
-// postpones the batches that exceed the budget anyway. It cannot postpone an uncompressed batch.
+// postpones the batches that exceed the budget anyway. With Wrap, it also delays the responses that do not fit.
 type Limiter struct {
 	budget       *budget.Budget
 	decompressor *Decompressor
@@ -30,6 +31,7 @@ type Limiter struct {
 	// The limits with which the client was configured.
 	bytesMax, partitionBytesMax int32
 	polled                      atomic.Bool // a copy of ledger.inUse for the hook that runs for each record
+	gate                        gate
 
 	mu        sync.Mutex
 	ledger    ledger
@@ -37,20 +39,38 @@ type Limiter struct {
 	closed    bool
 	share     int
 	overdraft int
+	floor     int // the memory with which the client plans beyond its share
+	used      int // the memory of the records and of the reservations
 	ratio     int // of the last batch that was postponed after its decompression
 }
 
-// Options returns the options for one client. They do not suit a share consumer, which cannot fetch a batch again.
-func Options(b *budget.Budget) []kgo.Opt {
-	l := &Limiter{budget: b, decompressor: NewDecompressor(b), ledger: ledger{prior: expansionInitial}}
-	return []kgo.Opt{kgo.WithHooks(l), kgo.WithDecompressor(l)}
+// Options returns the options for the only reader of a process. It can hold two uncompressed batches from each broker
+// beyond its share. The options do not suit a share consumer, which cannot fetch a batch again.
+func Options(b *budget.Budget) []kgo.Opt { return newLimiter(b).options() }
+
+func newLimiter(b *budget.Budget) *Limiter {
+	return &Limiter{budget: b, decompressor: NewDecompressor(b), ledger: ledger{prior: expansionInitial}}
 }
+
+func (l *Limiter) options() []kgo.Opt { return []kgo.Opt{kgo.WithHooks(l), kgo.WithDecompressor(l)} }
+
+// Essential returns an option for the reader of a service's own state. Other readers cannot delay that reader.
+func Essential() kgo.Opt { return kgo.WithHooks(essential{}) }
+
+type essential struct{}
+
+// OnNewClient makes the type a hook.
+func (essential) OnNewClient(*kgo.Client) {}
 
 // OnNewClient implements kgo.HookNewClient.
 func (l *Limiter) OnNewClient(client *kgo.Client) {
 	l.client = client
 	l.bytesMax, _ = client.OptValue(kgo.FetchMaxBytes).(int32)
 	l.partitionBytesMax, _ = client.OptValue(kgo.FetchMaxPartitionBytes).(int32)
+	hooks, _ := client.OptValue(kgo.WithHooks).([]kgo.Hook)
+	l.ledger.essential = slices.Contains(hooks, kgo.Hook(essential{}))
+	l.gate.configure(client)
+	l.fit(0)
 	l.resize()
 }
 
@@ -82,6 +102,10 @@ func (l *Limiter) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, 
 
 // fit renews the share. A client that uses little needs none, which also returns the share of an idle client.
 func (l *Limiter) fit(used int) {
+	l.floor = floorBytes
+	if l.budget.Crowded() {
+		l.floor = certainBytesMax // so that small batches need no overdraft
+	}
 	switch {
 	case l.account == nil:
 	case used > floorBytes/8:
@@ -95,7 +119,12 @@ func (l *Limiter) fit(used int) {
 // settle reports the memory that the client holds beyond its share.
 func (l *Limiter) settle() {
 	held, _ := l.ledger.held()
-	excess := max(0, held-l.share)
+	used := held + l.ledger.reserved()
+	if used < l.used {
+		l.gate.advance()
+	}
+	l.used = used
+	excess := max(0, used-l.share)
 	if l.account != nil && excess != l.overdraft {
 		l.account.Exceeds(excess)
 		l.overdraft = excess
@@ -103,7 +132,8 @@ func (l *Limiter) settle() {
 }
 
 func (l *Limiter) resize() {
-	l.client.UpdateFetchMaxBytes(int32(min(l.ledger.fetchBytes(l.share), int(l.bytesMax))), l.partitionBytesMax)
+	bytes := min(l.ledger.fetchBytes(l.share+l.floor), int(l.bytesMax))
+	l.client.UpdateFetchMaxBytes(int32(bytes), l.partitionBytesMax)
 }
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
@@ -142,6 +172,7 @@ func (l *Limiter) OnPollStart(context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.polled.Store(false)
+	l.gate.consumes.Store(true)
 	l.ledger.polling(l.client.BufferedFetchRecords() == 0)
 	l.settle()
 }
@@ -191,7 +222,7 @@ func (l *Limiter) admit(size int) bool {
 		return v == take
 	}
 	held, _ := l.ledger.held()
-	excess := held + size - l.share
+	excess := held + max(size, l.ledger.reserved()) - l.share // a reservation is for the first batch
 	if !l.account.Overdraw(excess) {
 		return false
 	}

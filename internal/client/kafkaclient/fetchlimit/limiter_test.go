@@ -70,10 +70,10 @@ func (g *gauge) OnFetchRecordBuffered(r *kgo.Record) {
 
 func (g *gauge) OnFetchRecordUnbuffered(r *kgo.Record, _ bool) { g.now.Add(-int64(len(r.Value))) }
 
-func (c *cluster) consumer(b *budget.Budget, g *gauge) *kgo.Client {
-	return c.client(append(Options(b), kgo.WithHooks(g), kgo.ConsumeTopics("t"), kgo.FetchMaxWait(20*time.Millisecond),
-		kgo.MetadataMinAge(10*time.Millisecond),
-		kgo.RetryBackoffFn(func(int) time.Duration { return time.Millisecond }))...)
+func (c *cluster) consumer(b *budget.Budget, g *gauge, more ...kgo.Opt) *kgo.Client {
+	return c.client(Wrap(b, append(more, kgo.WithHooks(g), kgo.ConsumeTopics("t"),
+		kgo.FetchMaxWait(20*time.Millisecond), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return time.Millisecond })))...)
 }
 
 // readAll fails unless a client gets a number of records without a gap or a repetition.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/replication"
 )
 
@@ -92,7 +93,8 @@ func New(cfg Config) (*Reader, error) {
 	// Control records are kept because a transaction marker is often the last offset of a partition. With a
 	// reset offset, the client reports each loss of records that it has read as an ErrDataLoss.
 	client, err := cfg.NewClient(consume, kgo.ConsumeStartOffset(start), kgo.ConsumeResetOffset(start),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.KeepRetryableFetchErrors())
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.KeepRetryableFetchErrors(),
+		fetchlimit.Essential())
 	if err != nil {
 		return nil, err
 	}

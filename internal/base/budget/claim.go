@@ -1,0 +1,80 @@
+package budget
+
+import "slices"
+
+// Urgency is the rank of a Claim.
+type Urgency int
+
+// The ranks of claims.
+const (
+	// Urgent is for a user that has nothing to work on.
+	Urgent Urgency = iota
+	// Ahead is for a user that reads ahead. It gets only the first half of the memory for overdrafts, because it may
+	// be stalled.
+	Ahead
+)
+
+// Claim is an overdraft for which its user can wait. Unlike with Acquire, the user may hold other memory, and must
+// then be able to release that memory while it waits.
+type Claim struct {
+	budget  *Budget
+	bytes   int
+	urgency Urgency
+	granted chan struct{}
+}
+
+// Claim asks for an overdraft, and does not wait. The caller must release the claim exactly once.
+func (b *Budget) Claim(bytes int, urgency Urgency) *Claim {
+	c := &Claim{b, bytes, urgency, make(chan struct{})}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.claims = append(b.claims, c)
+	b.grant()
+	return c
+}
+
+// Granted returns a channel that is closed when the claim holds its memory.
+func (c *Claim) Granted() <-chan struct{} { return c.granted }
+
+// Release withdraws the claim, or returns its memory.
+func (c *Claim) Release() {
+	b := c.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	at := slices.Index(b.claims, c)
+	if at >= 0 {
+		b.claims = slices.Delete(b.claims, at, at+1)
+	} else {
+		b.overdrawn -= c.bytes
+	}
+	b.admit()
+}
+
+// Crowded reports whether the overdrafts have taken more than half of their memory.
+func (b *Budget) Crowded() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.overdrawn > b.overdraftsMax()/2
+}
+
+// grant serves the claims in order of arrival. A very large claim does not delay later ones, because it may have to
+// wait for a stalled user.
+func (b *Budget) grant() {
+	if len(b.claims) == 0 {
+		return
+	}
+	limit := b.overdraftsMax()
+	blocked := false
+	b.claims = slices.DeleteFunc(b.claims, func(c *Claim) bool {
+		switch total := b.overdrawn + c.bytes; {
+		case blocked:
+		case total <= limit/2, c.urgency == Urgent && (total <= limit || b.overdrawn == 0):
+			b.overdrawn = total
+			close(c.granted)
+			return true
+		default:
+			blocked = c.urgency == Urgent && c.bytes <= limit/4
+		}
+		return false
+	})
+}

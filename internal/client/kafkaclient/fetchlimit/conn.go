@@ -1,0 +1,166 @@
+package fetchlimit
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// sizeBytes is the length of the size that precedes each request and response.
+const sizeBytes = 4
+
+// errNoRoom ends a connection whose response has waited until its deadline. The client then fetches again.
+// It matches context.Canceled, or the client would log that its SASL settings may be wrong.
+var errNoRoom = fmt.Errorf("the memory budget has no room for the response yet: %w", context.Canceled)
+
+// role is what a client uses a connection for. The client has a separate connection for fetches.
+type role int
+
+const (
+	connecting role = iota // the client negotiates versions and authenticates
+	unused
+	fetching
+	other
+)
+
+// conn is a broker connection that delays fetch responses before the client allocates them. This is the only place
+// where a client can wait without harm. The client interrupts the read for a rebalance and for Close, and it sends
+// its heartbeats on other connections.
+type conn struct {
+	net.Conn
+	limiter *Limiter // set when the role becomes unused
+	broker  int32
+	left    int           // the unread bytes of the current response; only for Read
+	changed chan struct{} // signals a change of the fields below
+
+	mu          sync.Mutex
+	role        role
+	outstanding int  // the requests whose responses have not been admitted
+	polled      bool // the last request is a fetch for the client's polls, and not one of the application
+	deadline    time.Time
+}
+
+func (c *conn) update(change func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	change()
+	signal(c.changed)
+}
+
+// Write sends one request.
+func (c *conn) Write(request []byte) (int, error) {
+	c.update(func() {
+		if c.role == connecting || c.role == other {
+			return
+		}
+		maxWait, isFetch := maxWaitOf(request)
+		if c.role == unused && !isFetch {
+			c.role = other
+			return
+		}
+		c.role = fetching
+		c.outstanding++
+		c.polled = isFetch && c.limiter.gate.applies(maxWait)
+	})
+	return c.Conn.Write(request)
+}
+
+// maxWaitOf returns the longest wait of a Fetch request.
+func maxWaitOf(request []byte) (maxWait time.Duration, isFetch bool) {
+	const firstFlexible, firstWithoutReplicaID = 12, 15
+	r := kbin.Reader{Src: request}
+	r.Span(sizeBytes)
+	if r.Int16() != kmsg.Fetch.Int16() {
+		return 0, false
+	}
+	version := r.Int16()
+	r.Int32()                      // the correlation ID
+	r.Span(max(0, int(r.Int16()))) // the client ID
+	if version >= firstFlexible {
+		kmsg.SkipTags(&r)
+	}
+	if version < firstWithoutReplicaID {
+		r.Int32()
+	}
+	return time.Duration(r.Int32()) * time.Millisecond, true
+}
+
+// Read returns the size of a fetch response only when the limiter has admitted the response.
+func (c *conn) Read(p []byte) (int, error) {
+	if c.left > 0 {
+		n, err := c.Conn.Read(p[:min(len(p), c.left)])
+		c.left -= n
+		return n, err
+	}
+	c.mu.Lock()
+	role := c.role
+	c.mu.Unlock()
+	if role != fetching {
+		return c.Conn.Read(p)
+	}
+	if len(p) < sizeBytes {
+		return 0, io.ErrShortBuffer
+	}
+	_, err := io.ReadFull(c.Conn, p[:sizeBytes])
+	if err != nil {
+		return 0, err
+	}
+	c.left = int(binary.BigEndian.Uint32(p))
+	err = c.admit()
+	if err != nil {
+		return 0, err
+	}
+	return sizeBytes, nil
+}
+
+// admit waits until the current response may be read. The response does not wait if the application has sent a
+// request behind it, because the application may hold the memory that the response needs.
+func (c *conn) admit() error {
+	defer c.update(func() { c.outstanding-- })
+	waiter := &waiter{limiter: c.limiter, broker: c.broker, responseBytes: c.left}
+	defer waiter.leave()
+	for {
+		c.mu.Lock()
+		waits, deadline := c.polled && c.outstanding == 1, c.deadline
+		c.mu.Unlock()
+		if !waits || waiter.enter() {
+			return nil
+		}
+		var expired <-chan time.Time
+		if !deadline.IsZero() {
+			expired = time.After(time.Until(deadline))
+		}
+		select {
+		case <-waiter.turn:
+		case <-waiter.granted():
+		case <-c.changed:
+		case <-expired:
+			return errNoRoom
+		}
+	}
+}
+
+// SetReadDeadline also applies to a response that waits.
+func (c *conn) SetReadDeadline(t time.Time) error {
+	c.update(func() { c.deadline = t })
+	return c.Conn.SetReadDeadline(t)
+}
+
+// SetDeadline also applies to a response that waits.
+func (c *conn) SetDeadline(t time.Time) error {
+	c.update(func() { c.deadline = t })
+	return c.Conn.SetDeadline(t)
+}
+
+// Close also ends the wait of a response.
+func (c *conn) Close() error {
+	c.update(func() { c.deadline = time.Unix(1, 0) })
+	return c.Conn.Close()
+}
