@@ -45,6 +45,12 @@ type cluster struct {
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
 	t.Parallel()
+	return newSerialCluster(t)
+}
+
+// newSerialCluster is for a test that changes the state of the process.
+func newSerialCluster(t *testing.T) *cluster {
+	t.Helper()
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
 	must(t, err)
 	t.Cleanup(fake.Close)

@@ -3,11 +3,9 @@ package service
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
-	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/base/timeout"
 )
 
@@ -19,8 +17,8 @@ const (
 	stepWaitMax = 5 * time.Second
 )
 
-// LimitError rejects a request that exceeds a limit. With status 503, the response already has the header
-// Retry-After.
+// LimitError rejects a request that exceeds a limit. After status 503 from Charge or Step, the response already has
+// the header Retry-After.
 type LimitError struct {
 	Status  int
 	Message string
@@ -45,15 +43,14 @@ func StatusOf(err error, fallback int) int {
 type requestMemory struct {
 	host     *Host
 	response http.ResponseWriter
-	bytes    int
-	account  *budget.Account // nil while bytes is at most freeBytes
+	held     *Reservation
 }
 
 type requestMemoryKey struct{}
 
 // withMemory returns the context of a request, and the memory that the caller must release after the request.
 func (h *Host) withMemory(ctx context.Context, w http.ResponseWriter) (context.Context, *requestMemory) {
-	m := &requestMemory{host: h, response: w}
+	m := &requestMemory{host: h, response: w, held: h.Reserve()}
 	return context.WithValue(ctx, requestMemoryKey{}, m), m
 }
 
@@ -63,18 +60,18 @@ func memoryOf(ctx context.Context) *requestMemory {
 	return m
 }
 
-func (m *requestMemory) release() {
-	if m.account != nil {
-		m.account.Close()
-	}
-	m.account = nil
-	m.bytes = 0
+func (m *requestMemory) release() { m.held.Release(m.held.Bytes()) }
+
+func (m *requestMemory) advise(err error) error {
+	AdviseRetry(m.response, err)
+	return err
 }
 
-func (m *requestMemory) busy() error {
-	m.response.Header().Set("Retry-After", "1")
-	const message = "other work is using the memory of the service: try again later"
-	return &LimitError{Status: http.StatusServiceUnavailable, Message: message}
+// AdviseRetry sets the header Retry-After if an error reports that the memory is in use.
+func AdviseRetry(w http.ResponseWriter, err error) {
+	if StatusOf(err, 0) == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", "1")
+	}
 }
 
 // Charge adds to the memory that a request holds until it ends. It never waits, because requests that already hold
@@ -84,23 +81,7 @@ func Charge(ctx context.Context, bytes int) error {
 	if m == nil {
 		return nil
 	}
-	m.bytes += bytes
-	if m.bytes <= freeBytes {
-		return nil
-	}
-	if m.account == nil {
-		m.account = m.host.Memory.Open(budget.Buffers)
-	}
-	if m.account.Need(m.bytes) == nil {
-		return nil
-	}
-	total := m.host.Memory.Total()
-	if m.bytes <= total {
-		return m.busy()
-	}
-	const format = "the request needs more than the %d MiB of memory that the service has for requests: make it " +
-		"smaller, or raise the memory limit (moldau.service.memory.bytes for a service of a node, or else GOMEMLIMIT)"
-	return &LimitError{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf(format, total>>20)}
+	return m.advise(m.held.Grow(bytes))
 }
 
 // Step runs a computation of a request that needs much memory for a short time. It waits a few seconds for that
@@ -114,7 +95,7 @@ func Step(ctx context.Context, bytes int, compute func() error) error {
 	release, err := m.host.Memory.Acquire(ctx, bytes)
 	cancel()
 	if err != nil {
-		return m.busy()
+		return m.advise(errBusy())
 	}
 	defer release()
 	return compute()

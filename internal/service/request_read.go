@@ -28,11 +28,11 @@ func ReadJSON(r *http.Request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return data, Charge(r.Context(), decodedBytes(data))
+	return data, Charge(r.Context(), DecodedBytes(data))
 }
 
-// decodedBytes estimates the memory of the values in a JSON text, without the contents of its strings.
-func decodedBytes(text []byte) (bytes int) {
+// DecodedBytes estimates the memory of the values in a JSON text, without the contents of its strings.
+func DecodedBytes(text []byte) (bytes int) {
 	inString := false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/kafkaclient/violation"
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/command"
@@ -153,6 +154,9 @@ func (s *Session) Inserter(ctx context.Context, target string) (in *Inserter, er
 	in.Close = e.watch(in.ctx, cancel, opWrite, []string{in.source.Topic})
 	return in, nil
 }
+
+// Reserve returns an empty reservation of the service's memory.
+func (e *Engine) Reserve() *service.Reservation { return e.host.Reserve() }
 
 // Context returns a context that is canceled when the caller may no longer write, or the server stops.
 func (in *Inserter) Context() context.Context { return in.ctx }

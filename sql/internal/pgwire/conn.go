@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
@@ -16,7 +17,6 @@ import (
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/parser"
-	"github.com/moldau/moldau/sql/internal/pgwire/pgtoken"
 )
 
 const (
@@ -27,8 +27,8 @@ const (
 	flushBytes = 32 << 10
 	// messageBytes is the assumed size of a response other than a row.
 	messageBytes = 256
-	// writeTimeout is how long a client may stop reading before its connection is closed.
-	writeTimeout = 5 * time.Minute
+	// stallTimeout is how long a client may stop reading, or take to send a large message.
+	stallTimeout = 5 * time.Minute
 )
 
 // conn is the state of a connection. Other goroutines use only secret and running.
@@ -36,6 +36,7 @@ type conn struct {
 	ctx    context.Context
 	server *Server
 	socket net.Conn
+	reader *messageReader
 	wire   *pgproto3.Backend
 	types  *pgtype.Map
 	login  service.Login
@@ -49,6 +50,10 @@ type conn struct {
 	portals    map[string]*portal
 	running    atomic.Pointer[portal]
 
+	work     *service.Reservation // for the current message and the portals
+	charged  int                  // the part of work for the current message
+	prepared *service.Reservation // for the statements
+
 	inTransaction bool
 	skipping      bool // a message of the extended protocol has failed, and no Sync has followed
 	buffered      int
@@ -56,17 +61,39 @@ type conn struct {
 }
 
 func newConn(ctx context.Context, s *Server, socket net.Conn) *conn {
-	return &conn{
-		ctx: ctx, server: s, socket: socket, wire: pgproto3.NewBackend(socket, socket), types: pgtype.NewMap(), login: service.Login{Address: socket.RemoteAddr().String()},
+	c := &conn{
+		ctx: ctx, server: s, types: pgtype.NewMap(), login: service.Login{Address: socket.RemoteAddr().String()},
 		session: s.engine.NewPostgresSession(), statements: map[string]*statement{}, portals: map[string]*portal{},
+		work: s.host.Reserve(), prepared: s.host.Reserve(),
 	}
+	c.use(socket)
+	return c
+}
+
+// use continues the connection on a socket. It discards the input that it has buffered.
+func (c *conn) use(socket net.Conn) {
+	c.socket = socket
+	c.reader = &messageReader{conn: c, input: bufio.NewReader(socket)}
+	c.wire = pgproto3.NewBackend(c.reader, socket)
+}
+
+// close releases all that the connection holds.
+func (c *conn) close() {
+	c.closePortals()
+	c.work.Release(c.work.Bytes())
+	c.prepared.Release(c.prepared.Bytes())
 }
 
 // run handles messages until the connection ends.
 func (c *conn) run() error {
 	c.wire.SetMaxBodyLen(messageBytesMax)
 	for c.writeErr == nil {
+		c.endMessage()
 		message, err := c.wire.Receive()
+		if refused, ok := errors.AsType[*refusal](err); ok {
+			_ = c.refuse(refused) // kept in writeErr
+			continue
+		}
 		if _, ok := errors.AsType[*pgproto3.ExceededMaxBodyLenErr](err); ok {
 			return errorf(codeLimit, "a message can have at most %d bytes", messageBytesMax)
 		} else if err != nil {
@@ -92,9 +119,22 @@ func (c *conn) run() error {
 		if err != nil {
 			return err
 		}
+		forget(message)
 		c.wrote(messageBytes)
 	}
 	return c.writeErr
+}
+
+// refuse fails a message that was not read.
+func (c *conn) refuse(r *refusal) error {
+	switch {
+	case c.skipping:
+		return nil
+	case r.kind == 'Q':
+		return errors.Join(c.fail(r.error), c.ready())
+	}
+	c.skipping = true
+	return c.fail(r.error)
 }
 
 // fail reports the error of a statement, if there is one. It returns the error if that ends the
@@ -132,7 +172,7 @@ func (c *conn) wrote(bytes int) {
 
 func (c *conn) flush() error {
 	if c.buffered = 0; c.writeErr == nil {
-		_ = c.socket.SetWriteDeadline(c.after(writeTimeout)) // a closed socket fails the write
+		_ = c.socket.SetWriteDeadline(c.after(stallTimeout)) // a closed socket fails the write
 		c.writeErr = c.wire.Flush()
 	}
 	return c.writeErr
@@ -149,7 +189,10 @@ func (c *conn) notice(message string) {
 
 // simpleQuery executes the statements of a text until one fails.
 func (c *conn) simpleQuery(text string) error {
-	statements := pgtoken.Split(text)
+	statements, err := c.split(text)
+	if err != nil {
+		return err
+	}
 	if len(statements) == 0 {
 		c.wire.Send(&pgproto3.EmptyQueryResponse{})
 	}
@@ -214,6 +257,7 @@ func (c *conn) execute(p *portal, limit uint32) error {
 func (c *conn) closePortal(name string) {
 	if p := c.portals[name]; p != nil {
 		p.close()
+		c.work.Release(p.charged)
 		delete(c.portals, name)
 	}
 }

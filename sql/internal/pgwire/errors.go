@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
@@ -33,6 +34,7 @@ const (
 	codeNoParameter        = "42P02"
 	codeDuplicateStatement = "42P05"
 	codeBusy               = "53000"
+	codeNoMemory           = "53200"
 	codeTooManyConnections = "53300"
 	codeLimit              = "54000"
 	codeCanceled           = "57014"
@@ -59,6 +61,12 @@ func classify(err error) *pgError {
 	}
 	if e, ok := errors.AsType[*pgvalue.Error](err); ok {
 		return &pgError{code: e.Code, message: e.Message, hint: e.Hint}
+	}
+	switch service.StatusOf(err, 0) {
+	case http.StatusServiceUnavailable:
+		return &pgError{code: codeNoMemory, message: err.Error()}
+	case http.StatusRequestEntityTooLarge:
+		return &pgError{code: codeLimit, message: err.Error()}
 	}
 	out := &pgError{code: codeInvalid, message: err.Error()}
 	switch engine.ClassOf(err) {

@@ -48,7 +48,7 @@ func (c *conn) extended(message pgproto3.FrontendMessage) error {
 		return c.execute(p, m.MaxRows)
 	case *pgproto3.Close:
 		if m.ObjectType == 'S' {
-			delete(c.statements, m.Name)
+			c.closeStatement(m.Name)
 		} else {
 			c.closePortal(m.Name)
 		}
@@ -72,32 +72,46 @@ func (c *conn) portal(name string) (*portal, error) {
 	return nil, errorf(codeNoPortal, "the portal %.100q does not exist", name)
 }
 
-// only returns the tokens of the first statement of a text, and whether there is no other.
-func only(text string) (tokens pgtoken.List, ok bool) {
-	all := append(pgtoken.Split(text), nil)
-	return all[0], len(all) <= 2
+func (c *conn) closeStatement(name string) {
+	if s := c.statements[name]; s != nil {
+		c.prepared.Release(s.size(name))
+		delete(c.statements, name)
+	}
+}
+
+// only returns the tokens of a text with at most one statement.
+func (c *conn) only(text string) (pgtoken.List, error) {
+	all, err := c.split(text)
+	switch {
+	case err != nil || len(all) == 0:
+		return nil, err
+	case len(all) > 1:
+		return nil, errorf(codeSyntax, "a prepared statement cannot contain several statements")
+	}
+	return all[0], nil
 }
 
 func (c *conn) parse(m *pgproto3.Parse) error {
 	if m.Name != "" && c.statements[m.Name] != nil {
 		return errorf(codeDuplicateStatement, "the prepared statement %.100q already exists", m.Name)
 	}
-	delete(c.statements, m.Name)
-	tokens, ok := only(m.Query)
-	if !ok {
-		return errorf(codeSyntax, "a prepared statement cannot contain several statements")
+	c.closeStatement(m.Name)
+	tokens, err := c.only(m.Query)
+	if err != nil {
+		return err
 	}
 	params, err := c.parameters(m.Query, tokens, m.ParameterOIDs)
 	if err != nil {
 		return err
 	}
 	s := &statement{text: m.Query, params: params}
-	total := s.size(m.Name)
-	for name, other := range c.statements { //det:ok a sum
-		total += other.size(name)
-	}
+	total := c.prepared.Bytes() + s.size(m.Name)
 	if len(c.statements) >= statementsMax || total > statementBytesMax {
 		return errorf(codeLimit, "a connection can have %d prepared statements with %d MiB in total: close some", statementsMax, statementBytesMax>>20)
+	}
+	err = c.prepared.Grow(s.size(m.Name))
+	if err != nil {
+		return err
 	}
 	c.statements[m.Name] = s
 	c.wire.Send(&pgproto3.ParseComplete{})
@@ -112,7 +126,10 @@ func (c *conn) describeStatement(name string) error {
 	if err != nil {
 		return err
 	}
-	tokens, _ := only(s.text)
+	tokens, err := c.only(s.text)
+	if err != nil {
+		return err
+	}
 	var p *portal
 	for _, unknown := range [...]string{"1", "''"} {
 		samples := make([]argument, len(s.params))
@@ -165,7 +182,10 @@ func (c *conn) bind(m *pgproto3.Bind) error {
 			return errorf(codeInvalidText, "invalid value for the parameter $%d: %v", i+1, err)
 		}
 	}
-	tokens, _ := only(s.text)
+	tokens, err := c.only(s.text)
+	if err != nil {
+		return err
+	}
 	p := c.newPortal(s.text, tokens, args)
 	p.formats = slices.Clone(m.ResultFormatCodes)
 	if err = p.open(); err == nil && s.described != nil && !slices.Equal(s.described, p.oids()) {
@@ -177,6 +197,7 @@ func (c *conn) bind(m *pgproto3.Bind) error {
 		return err
 	}
 	c.portals[m.DestinationPortal] = p
+	p.charged, c.charged = c.charged, 0
 	c.wire.Send(&pgproto3.BindComplete{})
 	return nil
 }

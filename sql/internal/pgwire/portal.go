@@ -29,6 +29,7 @@ type portal struct {
 	tokens  pgtoken.List
 	args    []argument
 	formats []int16
+	charged int // the part of conn.work that the portal holds
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc

@@ -126,7 +126,7 @@ func (s *Server) serve(ctx context.Context, socket net.Conn) {
 	}()
 	c := newConn(ctx, s, socket)
 	defer s.unregister(c)
-	defer c.closePortals()
+	defer c.close()
 	err := c.start()
 	if err == nil {
 		err = c.run()

@@ -36,6 +36,7 @@ func (c *conn) start() error {
 	if err != nil {
 		return err
 	}
+	c.reader.kindBytes = 1
 	if c.server.endpoint.RequiresTLS && c.login.TLS == nil {
 		if c.server.endpoint.TLS == nil {
 			return errorf(codeAuthorization, "the cluster requires TLS for passwords, but this server has no certificate: give the server an https listener")
@@ -103,8 +104,8 @@ func (c *conn) startTLS() error {
 	if err := secured.HandshakeContext(c.ctx); err != nil {
 		return err
 	}
-	// A new reader discards any plain text that followed the request.
-	c.socket, c.wire, c.login.TLS = secured, pgproto3.NewBackend(secured, secured), new(secured.ConnectionState())
+	c.use(secured) // discards any plain text that followed the request
+	c.login.TLS = new(secured.ConnectionState())
 	return nil
 }
 

@@ -1,15 +1,15 @@
 package rest
 
 import (
-	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/engine"
 )
 
@@ -24,16 +24,21 @@ func (a *api) inserts(w http.ResponseWriter, r *http.Request) error {
 	if r.ProtoMajor == 1 {            // the read deadline below would cancel all later requests of the connection
 		w.Header().Set("Connection", "close")
 	}
-	input := bufio.NewScanner(r.Body)
-	input.Buffer(nil, bodyBytesMax)
+	input := newRowReader(r, controller, a.engine.Reserve())
+	defer input.release()
 	var args struct {
 		Target     string
 		Properties map[string]any
 	}
-	if !input.Scan() {
-		return &requestError{http.StatusBadRequest, cmp.Or(input.Err(), errors.New(`the first line must be {"target": NAME}`))}
+	first, err := input.next(r.Context())
+	if err == io.EOF {
+		return &requestError{http.StatusBadRequest, errors.New(`the first line must be {"target": NAME}`)}
 	}
-	if err := decode(input.Text(), &args); err != nil {
+	if err != nil {
+		service.AdviseRetry(w, err)
+		return rowError(err)
+	}
+	if err := decode(string(first), &args); err != nil {
 		return err
 	}
 	s, err := a.session(r.Context(), &request{Properties: args.Properties})
@@ -63,19 +68,25 @@ func (a *api) inserts(w http.ResponseWriter, r *http.Request) error {
 
 // readRows inserts rows until the input ends, a row is invalid or ctx is done. It sends a channel for
 // the outcome of each row to pending.
-func readRows(ctx context.Context, input *bufio.Scanner, inserter *engine.Inserter, pending chan<- chan error) {
+func readRows(ctx context.Context, input *rowReader, inserter *engine.Inserter, pending chan<- chan error) {
 	defer close(pending)
 	fail := func(err error) {
 		outcome := make(chan error, 1)
 		outcome <- err
 		pending <- outcome
 	}
-	for input.Scan() && ctx.Err() == nil {
-		if len(bytes.TrimSpace(input.Bytes())) == 0 {
+	line, readErr := input.next(ctx)
+	for ; readErr == nil && ctx.Err() == nil; line, readErr = input.next(ctx) {
+		if len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
-		outcome := make(chan error, 1)
-		if err := inserter.Insert(input.Bytes(), func(err error) { outcome <- err }); err != nil {
+		outcome, acknowledged := make(chan error, 1), input.keep(line)
+		done := func(err error) {
+			acknowledged()
+			outcome <- err
+		}
+		if err := inserter.Insert(line, done); err != nil {
+			acknowledged()
 			fail(err)
 			return
 		}
@@ -83,9 +94,13 @@ func readRows(ctx context.Context, input *bufio.Scanner, inserter *engine.Insert
 	}
 	if cause := context.Cause(inserter.Context()); cause != nil {
 		fail(cause)
-	} else if err := input.Err(); err != nil && ctx.Err() == nil {
-		fail(&requestError{http.StatusBadRequest, fmt.Errorf("cannot read the row: %w", err)})
+	} else if readErr != io.EOF && ctx.Err() == nil {
+		fail(rowError(readErr))
 	}
+}
+
+func rowError(err error) error {
+	return &requestError{service.StatusOf(err, http.StatusBadRequest), fmt.Errorf("cannot read the row: %w", err)}
 }
 
 // acknowledge writes the outcomes until pending is closed. It calls stop after an error.

@@ -56,16 +56,26 @@ func (l List) At(i int) Token {
 
 // Scan returns the tokens of a text, without its comments. It never fails.
 func Scan(text string) (tokens List) {
+	each(text, func(t Token) { tokens = append(tokens, t) })
+	return tokens
+}
+
+// Count returns the number of tokens of a text, without keeping them.
+func Count(text string) (count int) {
+	each(text, func(Token) { count++ })
+	return count
+}
+
+func each(text string, visit func(Token)) {
 	for at := 0; at < len(text); {
 		if n := blank(text[at:]); n > 0 {
 			at += n
 			continue
 		}
 		kind, size, value := scan(text[at:])
-		tokens = append(tokens, Token{kind, value, at, at + size})
+		visit(Token{kind, value, at, at + size})
 		at += size
 	}
-	return tokens
 }
 
 // Split returns the statements of a text, without their semicolons.
