@@ -121,6 +121,7 @@ func run(ctx context.Context, h *service.Host) error {
 		mux.Handle("/api/sign-out", signIn)
 	}
 	asks.Layouts = layouts
+	asks.Memory, asks.Decompressor = h.Memory, h.Decompressor
 	handler := api.New(asks)
 	defer func() {
 		if err := handler.Close(); err != nil {

@@ -21,8 +21,10 @@ import (
 	"github.com/moldau/moldau/console/internal/usage"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde/schema"
 )
@@ -88,6 +90,9 @@ type Config struct {
 	// SearchRate limits the bytes per second that a search reads. With 0, only the brokers' latency
 	// limits a search.
 	SearchRate int64
+	// Memory and Decompressor are those of the service. Without them, each search has its own.
+	Memory       *budget.Budget
+	Decompressor *fetchlimit.Decompressor
 }
 
 // API serves the requests below /api/.
@@ -320,7 +325,7 @@ func (a *API) stream(pattern, did string, f func(*request, *lines) error) {
 			reply(w, nil, err)
 			return
 		}
-		out := &lines{w: w, control: http.NewResponseController(w)}
+		out := &lines{w: w, control: http.NewResponseController(w), clock: a.Clock}
 		err = f(req, out)
 		if did != "" {
 			a.logChange(req, did, err)
@@ -400,7 +405,17 @@ func (a *statusRecorder) Unwrap() http.ResponseWriter { return a.ResponseWriter 
 type lines struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
+	clock   clock.Clock
 	begun   bool
+}
+
+// stallTimeout is how long a client may take to read one part of a stream. Its search holds memory in the meantime.
+const stallTimeout = 5 * time.Minute
+
+// limitWrites applies stallTimeout until the caller calls the result. A write reports a closed connection.
+func (l *lines) limitWrites() (end func()) {
+	_ = l.control.SetWriteDeadline(time.UnixMilli(l.clock.Wall()).Add(stallTimeout))
+	return func() { _ = l.control.SetWriteDeadline(time.Time{}) }
 }
 
 func (l *lines) begin(contentType string) {
@@ -418,6 +433,7 @@ func (l *lines) object(v any) error {
 	if err != nil {
 		return err
 	}
+	defer l.limitWrites()()
 	if _, err := l.w.Write(append(line, '\n')); err != nil {
 		return err
 	}

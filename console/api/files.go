@@ -46,7 +46,10 @@ func (a *API) exportRecords(r *request, out *lines) error {
 			return err
 		}
 	}
-	p, err := reader.Search(r.Context(), a.Clock, q, func(list []*records.Record, _ records.Progress) error { return write(out.w, list, masks) })
+	p, err := reader.Search(r.Context(), a.Clock, q, func(list []*records.Record, _ records.Progress) error {
+		defer out.limitWrites()()
+		return write(out.w, list, masks)
+	})
 	if err != nil || p.Found > exportedMax { // abort the connection, so that a partial file does not look complete
 		panic(http.ErrAbortHandler)
 	}

@@ -31,7 +31,7 @@ func (a *API) reader(r *request) (*records.Reader, error) {
 	}
 	return &records.Reader{
 		Client: r.client, Topic: r.PathValue("topic"), Committed: params.Get("uncommitted") == "" || params.Get("committed") != "",
-		Formats: formats, Decoder: decoder, RateMax: a.SearchRate,
+		Formats: formats, Decoder: decoder, RateMax: a.SearchRate, Memory: a.Memory, Decompressor: a.Decompressor,
 	}, nil
 }
 

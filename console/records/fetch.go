@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	fetchBytes = 1 << 20 // per response; roughly the memory used per partition
+	fetchBytes = 1 << 20 // per response
 	fetchTries = 5       // attempts while leadership changes
 	// withheldTries is the number of attempts while a broker withholds the records. They take over a minute.
 	withheldTries = 120
@@ -47,14 +47,16 @@ type Reader struct {
 	RateMax int64
 	// Pause waits before the leader is looked up again. The wait grows with each attempt.
 	Pause func(try int)
+	// Memory is the budget that all searches share. Decompressor belongs to it. Both have defaults for one Reader.
+	Memory       *budget.Budget
+	Decompressor *fetchlimit.Decompressor
 
 	recent recentFetch
 
 	mu       sync.Mutex
 	id       kadm.TopicID
 	leaders  map[int32]int32
-	outcomes map[writer]outcome       // of transactions above the last stable offset
-	codecs   *fetchlimit.Decompressor // created on first use
+	outcomes map[writer]outcome // of transactions above the last stable offset
 }
 
 // open looks up the leaders of the partitions.
@@ -90,14 +92,11 @@ type fetched struct {
 	records []*Record
 	next    int64 // offset of the next fetch; the requested offset if the response was empty
 	bytes   int   // size on the wire
+	memory  int   // of the response and its records
 }
 
-// fetch reads records starting at an offset. It may omit records that filter rejects.
-func (r *Reader) fetch(ctx context.Context, partition int32, offset int64, filter Filter) (fetched, error) {
-	return r.fetchUpTo(ctx, partition, offset, filter, fetchBytes)
-}
-
-// fetchUpTo is like fetch, with a limit on the size of the response.
+// fetchUpTo reads records starting at an offset, with a limit on the size of the response. It may omit records that
+// filter rejects.
 func (r *Reader) fetchUpTo(ctx context.Context, partition int32, offset int64, filter Filter, bytes int64) (out fetched, err error) {
 	for try := 0; ; try++ {
 		leader, id, known := r.leader(partition)
@@ -177,7 +176,7 @@ func (r *Reader) fetchFrom(ctx context.Context, at source, offset int64, bytesMa
 		list = slices.DeleteFunc(slices.Clone(resp.records), func(rec *kgo.Record) bool { return rec.Attrs.IsControl() })
 	}
 	all, decoder := make([]Record, len(list)), r.decoder()
-	out = fetched{records: make([]*Record, len(all)), next: resp.next, bytes: resp.bytes}
+	out = fetched{records: make([]*Record, len(all)), next: resp.next, bytes: resp.bytes, memory: resp.memory}
 	for i, rec := range list {
 		all[i] = Record{Key: rec.Key, Value: rec.Value, Headers: rec.Headers, Partition: at.partition, Offset: rec.Offset, Timestamp: rec.Timestamp.UnixMilli(), decoder: decoder, formats: r.Formats}
 		out.records[i] = &all[i]
@@ -196,6 +195,7 @@ type response struct {
 	next      int64         // as in fetched
 	end       int64         // the high watermark
 	bytes     int
+	memory    int
 }
 
 // request sends one Fetch request.
@@ -242,6 +242,7 @@ func (r *Reader) parse(at source, raw *kmsg.FetchResponseTopicPartition, offset 
 		return out, err
 	}
 	out.bytes, out.end = len(raw.RecordBatches), raw.HighWatermark
+	out.memory = out.bytes
 	decompressor := r.decompressor()
 	if at.filter != nil && r.Committed { // otherwise the filter could depend on Record.Transaction
 		p := pruner{filter: at.filter, decompressor: decompressor, record: Record{Partition: at.partition, decoder: r.decoder(), formats: r.Formats}}
@@ -255,6 +256,7 @@ func (r *Reader) parse(at source, raw *kmsg.FetchResponseTopicPartition, offset 
 			out.next = offset
 		}
 		out.next = max(out.next, part.Next, offset)
+		out.memory += part.Memory
 		return part.Records, part.Err
 	}
 	if readCommitted {
@@ -270,10 +272,10 @@ func (r *Reader) parse(at source, raw *kmsg.FetchResponseTopicPartition, offset 
 func (r *Reader) decompressor() *fetchlimit.Decompressor {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.codecs == nil {
-		r.codecs = fetchlimit.NewDecompressor(budget.New())
+	if r.Decompressor == nil {
+		r.Decompressor = fetchlimit.NewDecompressor(budget.New())
 	}
-	return r.codecs
+	return r.Decompressor
 }
 
 // decoder returns the Decoder with the topic name bound.

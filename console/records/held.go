@@ -9,14 +9,14 @@ import (
 const heldBytesMax = 8 << 20
 
 // hold replaces records with copies that do not keep their response in memory. If the copies and the records that
-// are already held would exceed heldBytesMax, it keeps only their positions.
-func hold(found, held []*Record) {
+// are already held would exceed bytesMax, it keeps only their positions.
+func hold(found, held []*Record, bytesMax int) {
 	bytes := 0
 	for _, r := range held {
 		bytes += r.Size()
 	}
 	for i, r := range found {
-		if bytes+r.Size() <= heldBytesMax {
+		if bytes+r.Size() <= bytesMax {
 			bytes += r.Size()
 			found[i] = r.detached()
 		} else {

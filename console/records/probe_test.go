@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/budget"
 )
 
 // workClock advances only when the test simulates work.
@@ -44,7 +45,7 @@ func TestOwnWorkIsNoSlowBroker(t *testing.T) {
 	}
 	on := &workClock{}
 	s := &search{
-		Reader: &Reader{Client: client, Topic: "t"}, clock: on, working: make(chan struct{}, readersMax), pace: settled(0, 1),
+		Reader: &Reader{Memory: budget.New(), Client: client, Topic: "t"}, clock: on, working: make(chan struct{}, readersMax), pace: settled(0, 1),
 		q:      Query{Filter: func(*Record) bool { on.work(); return false }},
 		report: func([]*Record, Progress) error { return nil },
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/budget"
 )
 
 const (
@@ -71,6 +72,7 @@ type search struct {
 
 	mu         sync.Mutex
 	pace       *pace
+	last       piece
 	progress   Progress
 	reportedAt clock.Mono
 	done       bool // the limit was reached, or the search failed
@@ -81,6 +83,9 @@ type search struct {
 // It returns when all ranges are read, the limit is reached, ctx is done, or report fails.
 func (r *Reader) Search(ctx context.Context, on clock.Clock, q Query, report func(found []*Record, p Progress) error) (Progress, error) {
 	r.defaultPause(ctx, on)
+	if r.Memory == nil {
+		r.Memory = budget.New()
+	}
 	s := &search{Reader: r, q: q, clock: on, began: on.Mono(), report: report, working: make(chan struct{}, readersMax), pace: newPace(r.RateMax, runtime.GOMAXPROCS(0))}
 	s.reportedAt, s.progress.Withheld = s.began, q.Withheld
 	for _, part := range q.Ranges {
@@ -150,8 +155,10 @@ func (s *search) finished() bool {
 
 // read scans a range and passes the matching records to pass.
 func (s *search) read(ctx context.Context, part Range, pass func([]*Record)) {
+	account := s.Memory.Open(budget.Buffers)
+	defer account.Close()
 	for at := part.From; at < part.To && !s.finished(); {
-		got, err := s.fetchMatching(ctx, part, at)
+		got, err := s.fetchCharged(ctx, part, at, account)
 		if err != nil {
 			s.fail(err)
 			return
@@ -164,6 +171,8 @@ func (s *search) read(ctx context.Context, part Range, pass func([]*Record)) {
 		if len(got.records) > 0 {
 			pass(got.records)
 		}
+		got.records = nil
+		account.Exceeds(0)
 		at = next
 		s.mu.Lock()
 		wait := s.pace.read(got.bytes)
@@ -176,10 +185,10 @@ func (s *search) read(ctx context.Context, part Range, pass func([]*Record)) {
 
 // fetchMatching fetches from an offset and keeps the records that are in the range and match the
 // filter.
-func (s *search) fetchMatching(ctx context.Context, part Range, at int64) (fetched, error) {
+func (s *search) fetchMatching(ctx context.Context, part Range, at int64, bytesMax int) (fetched, error) {
 	s.working <- struct{}{}
 	defer func() { <-s.working }()
-	got, err := s.fetch(ctx, part.Partition, at, s.q.Filter)
+	got, err := s.fetchUpTo(ctx, part.Partition, at, s.q.Filter, int64(bytesMax))
 	got.records = slices.DeleteFunc(got.records, func(r *Record) bool {
 		return r.Offset >= part.To || s.q.Filter != nil && !s.q.Filter(r)
 	})
@@ -196,6 +205,8 @@ func (s *search) newest(ctx context.Context) {
 	if s.q.Filter == nil {
 		window = int64(s.q.Limit)
 	}
+	account := s.Memory.Open(budget.Caches)
+	defer account.Close()
 	var mu sync.Mutex
 	var all []*Record                                    // not yet reported
 	counts, oldest := map[int32]int{}, map[int32]int64{} // of the records found in each partition
@@ -210,7 +221,7 @@ func (s *search) newest(ctx context.Context) {
 				found = newestOf(found, s.q.Limit)
 				mu.Lock()
 				defer mu.Unlock()
-				hold(found, all)
+				hold(found, all, account.Fit(heldBytesMax/budget.Headroom))
 				for _, r := range found {
 					if counts[r.Partition]++; counts[r.Partition] == 1 || r.Timestamp < oldest[r.Partition] {
 						oldest[r.Partition] = r.Timestamp

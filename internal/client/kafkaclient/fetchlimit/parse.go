@@ -31,6 +31,7 @@ type Parsed struct {
 	Cut bool
 	// Expansion is the memory for each parsed byte, rounded up. It is 0 if there was no batch.
 	Expansion int
+	Memory    int // of the records
 }
 
 // Parse is like Decompressor.Parse, for a reader that parses few responses.
@@ -47,6 +48,7 @@ func (d *Decompressor) Parse(at kgo.ProcessFetchPartitionOpts, raw *kmsg.FetchRe
 	}
 	// The client drops the error of a later batch, and the next fetch then starts with that batch.
 	p.Cut = cutter.stopped
+	p.Memory = cutter.expanded
 	if cutter.fetched > 0 {
 		p.Expansion = 1 + cutter.expanded/cutter.fetched
 	}
