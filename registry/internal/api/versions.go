@@ -158,6 +158,16 @@ func register(c *call) (any, error) {
 const triesMax = 3
 
 func (c *call) register(candidate store.Candidate) (any, error) {
+	if !c.on("force") && c.api.Store.ChecksAllVersions(&candidate) { // the check must not delay other changes
+		olders := c.api.Store.Versions(candidate.Subject, store.Live)
+		err := c.parsing(c.api.Store.CheckBytes(&candidate, olders), func() error {
+			c.api.Store.Rehearse(&candidate)
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
 	for range triesMax {
 		var one *store.Schema
 		err := c.api.Core.Change(c.Context(), func() (records []store.Record, err error) {

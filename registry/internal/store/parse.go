@@ -24,12 +24,16 @@ type Candidate struct {
 	Metadata   *schema.Metadata
 	Rules      *schema.RuleSet
 	Normalize  bool
+
+	passed passed // nil without a rehearsal
 }
 
 // prepared is a parsed candidate.
 type prepared struct {
 	*Content
-	parsed schema.Schema
+	parsed   schema.Schema
+	passed   passed
+	identity identity // set only with passed
 }
 
 // prepare parses a candidate. It returns nil for an empty text. If strict is set, it rejects
@@ -54,7 +58,11 @@ func (s *Store) prepare(c *Candidate, strict, plain bool) (*prepared, error) {
 	}
 	content := &Content{Type: parsed.Type(), Text: parsed.String(), References: references, Metadata: c.Metadata, Rules: c.Rules}
 	content.GUID = schema.Fingerprint(content.Text, references, c.Metadata, c.Rules)
-	return &prepared{content, parsed}, nil
+	p := &prepared{Content: content, parsed: parsed, passed: c.passed}
+	if p.passed != nil {
+		p.identity = s.identityOf(c.Subject, content)
+	}
+	return p, nil
 }
 
 // unreadable returns Confluent's error for a text that is not a valid schema.

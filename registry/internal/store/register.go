@@ -271,6 +271,13 @@ func (s *Store) unreadableBy(level compat.Level, config *Config, p *prepared, ol
 		if config.CompatibilityGroup != "" && group(p.Metadata) != group(old.Metadata) {
 			continue
 		}
+		key := comparison{level: string(level), policy: config.CompatibilityPolicy, candidate: p.identity}
+		if p.passed != nil {
+			key.old = s.identityOf(old.Subject, old.Content)
+		}
+		if level.Transitive() && p.passed[key] {
+			continue
+		}
 		one, err := s.Parsed(old)
 		if err != nil { // accepted by an older registry, but cannot be compared
 			continue
@@ -279,6 +286,9 @@ func (s *Store) unreadableBy(level compat.Level, config *Config, p *prepared, ol
 		problems := check(level, p.parsed, parsed)
 		if len(problems) > 0 || !level.Transitive() {
 			return compat.Messages(problems, parsed, []int{int(old.Version)})
+		}
+		if p.passed != nil {
+			p.passed[key] = true
 		}
 	}
 	return nil
