@@ -41,9 +41,17 @@ func (e *Engine) ownTransients(ctx context.Context) (own []*transient) {
 	return own
 }
 
+// startingState returns the state of a persistent query that this server has not started yet.
+func (e *Engine) startingState() string {
+	if e.host.Probation.Lasts(e.host.Clock.Wall()) {
+		return "ERROR"
+	}
+	return "RUNNING"
+}
+
 func (e *Engine) runningQuery(st *state, q *catalog.Query) entity.RunningQuery {
 	d := st.queries[q.ID]
-	one := entity.RunningQuery{Statement: q.Statement, ID: q.ID, Type: "PERSISTENT", State: "RUNNING"}
+	one := entity.RunningQuery{Statement: q.Statement, ID: q.ID, Type: "PERSISTENT", State: e.startingState()}
 	one.Owner = st.owners[q.ID].Name
 	if sink := d.plan.Sink; sink != nil {
 		one.Sinks, one.SinkTopics = []string{sink.Name}, []string{sink.Topic}
@@ -112,7 +120,7 @@ func describeTransient(t *transient) entity.Query {
 func (e *Engine) describePersistent(ctx context.Context, st *state, q *catalog.Query) entity.Query {
 	deployed := st.queries[q.ID]
 	d := describePlan(deployed.plan, q.Statement)
-	d.ID, d.Group, d.State = q.ID, deployed.app, "RUNNING"
+	d.ID, d.Group, d.State = q.ID, deployed.app, e.startingState()
 	d.DeadLetters = deployed.plan.DeadLetters
 	d.Owner = st.owners[q.ID].Name
 	d.ExecutionPlan += describeRules(deployed.plan, deployed.rules) + e.describeDifferences(ctx, st, q)

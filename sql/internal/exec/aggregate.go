@@ -342,6 +342,8 @@ func (b *builder) groupStream(g *aggregator) (_ streams.Grouped[row.Row, row.Row
 				return
 			}
 			emit(item{Key: key, Value: in, Time: r.time})
+			releaseRow(key)
+			releaseRow(in)
 		}
 	}).With(keyCodec, b.arena.plainCodec(g.width))
 	if b.env.Rules.Batches && n.Repartition && g.associative() {

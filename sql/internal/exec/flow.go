@@ -216,6 +216,10 @@ func (p *projection) apply(into, in row.Row, null bool) row.Row {
 	return into
 }
 
+// releaseRow empties a task's buffer after its use. Values borrow the bytes of their record, so each idle task would
+// keep a whole decompressed batch in memory.
+func releaseRow(buffer row.Row) { clear(buffer) }
+
 func (b *builder) project(n *plan.Project) stage {
 	p := newProjection(n, b.memos, b.problem)
 	return func(_ streams.Task, next func(record)) func(record) {
@@ -226,6 +230,7 @@ func (b *builder) project(n *plan.Project) stage {
 				out[len(out)-1] = row.Int(r.time)
 			}
 			next(r)
+			releaseRow(out)
 		}
 	}
 }
@@ -268,6 +273,8 @@ func (b *builder) expand(n *plan.Expand) stage {
 				}
 				next(r)
 			}
+			releaseRow(out)
+			releaseRow(lists)
 		}
 	}
 }

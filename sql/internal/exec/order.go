@@ -132,6 +132,7 @@ func (b *builder) addPositions(f flow, shape *plan.Shape, joining bool) stream {
 			copy(out, r.row)
 			out[width], r.row = row.Bytes(b.position), out
 			next(r)
+			releaseRow(out)
 		}
 	}), shape, joining).With(b.keyCodec(shape), b.positionCodec(shape))
 }

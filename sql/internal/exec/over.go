@@ -62,6 +62,7 @@ func (b *builder) over(n *plan.Over, input flow) flow {
 			}
 			r.row = out
 			next(r)
+			releaseRow(out)
 		}
 	}, store)
 }

@@ -235,6 +235,7 @@ func (b *builder) scan(n *plan.Scan) flow {
 			}
 			rec := r.last
 			checkPlacement(task, &origin, rec.row)
+			origin = streams.Origin{} // see releaseRow
 			task.Observe(rec.time)
 			if n.Table && rec.nokey && b.q.Revision >= plan.Revision05 { // no store follows that would drop it
 				task.Drop()
