@@ -1,9 +1,11 @@
 package limits
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,33 +16,43 @@ import (
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
-// backlog is a topic of compressed JSON records, and the number of readers that read all of it at once.
+// backlog is a topic of JSON records, and the number of readers that read all of it at once.
 type backlog struct {
 	partitions, batches int // batches counts per partition
 	records, padding    int // records counts per batch; padding is the length of a text that compresses well
 	readers             int
+	codec               kgo.CompressionCodec
 }
 
 func readerDimensions() (all []dimension) {
+	zstd, none := kgo.ZstdCompression(), kgo.NoCompression()
 	shapes := []struct {
 		name  string
 		usual int
 		of    func(size int) backlog
 	}{
-		{"backlog", 4, func(n int) backlog { return backlog{12, n, 1000, 350, 4} }},
-		{"compression-ratio", 2000, func(n int) backlog { return backlog{12, 2, 500, n, 4} }},
-		{"partitions", 20, func(n int) backlog { return backlog{n, 2, 500, 1500, 4} }},
-		{"readers", 6, func(n int) backlog { return backlog{3, 10, 1000, 350, n} }},
+		{"backlog", 4, func(n int) backlog { return backlog{12, n, 1000, 350, 4, zstd} }},
+		{"compression-ratio", 2000, func(n int) backlog { return backlog{12, 2, 500, n, 4, zstd} }},
+		{"partitions", 20, func(n int) backlog { return backlog{n, 2, 500, 1500, 4, zstd} }},
+		{"readers", 6, func(n int) backlog { return backlog{3, 10, 1000, 350, n, zstd} }},
+		{"uncompressed-readers", 10, func(n int) backlog { return backlog{3, 2, 500, 1950, n, none} }},
 	}
 	for _, shape := range shapes {
 		write := func(s *site, size int) { shape.of(size).write(s) }
 		sink := func(s *site, size int) { shape.of(size).sink(s) }
 		scan := func(s *site, size int) { shape.of(size).scan(s) }
+		poll := func(s *site, size int) { shape.of(size).poll(s) }
+		export := func(s *site, size int) { shape.of(size).export(s) }
 		all = append(all,
+			dimension{shape.name, []string{"rest"}, shape.usual, write, poll},
+			dimension{shape.name, []string{"console"}, shape.usual, write, export},
 			dimension{shape.name, []string{"connect"}, shape.usual, write, sink},
 			dimension{shape.name, []string{"sql"}, shape.usual, write, scan})
 	}
-	return all
+	// A server admits only 100 queries, but any number of sinks.
+	crowd := func(n int) backlog { return backlog{3, 1, 500, 1950, n, none} }
+	return append(all, dimension{"uncompressed-crowd", []string{"connect"}, 50,
+		func(s *site, size int) { crowd(size).write(s) }, func(s *site, size int) { crowd(size).sink(s) }})
 }
 
 func (b backlog) value(i int) []byte {
@@ -50,7 +62,7 @@ func (b backlog) value(i int) []byte {
 func (b backlog) write(s *site) {
 	s.createTopic("orders", b.partitions)
 	client := s.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing(),
-		kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(32<<20))
+		kgo.ProducerBatchCompression(b.codec), kgo.ProducerBatchMaxBytes(32<<20))
 	var values [][]byte
 	for i := range b.records {
 		values = append(values, b.value(i))
@@ -66,16 +78,20 @@ func (b backlog) write(s *site) {
 	}
 }
 
-// sink runs file sinks that keep only the ID of each record, so that the files stay small.
+// createSink creates a file sink that keeps only the ID of each record, so that its file stays small.
+func (s *site) createSink(name, file string) {
+	s.call(http.MethodPut, s.url["connect"]+"/connectors/"+name+"/config", map[string]string{
+		"connector.class": "file-sink", "topics": "orders", "file": file,
+		"key.converter": "string", "value.converter": "json", "value.converter.schemas.enable": "false",
+		"transforms": "id", "transforms.id.type": "org.apache.kafka.connect.transforms.ExtractField$Value",
+		"transforms.id.field": "id",
+	}, nil)
+}
+
 func (b backlog) sink(s *site) {
 	dir := s.t.TempDir()
 	for i := range b.readers {
-		s.call(http.MethodPut, fmt.Sprintf("%s/connectors/sink%d/config", s.url["connect"], i), map[string]string{
-			"connector.class": "file-sink", "topics": "orders", "file": filepath.Join(dir, fmt.Sprint(i)),
-			"key.converter": "string", "value.converter": "json", "value.converter.schemas.enable": "false",
-			"transforms": "id", "transforms.id.type": "org.apache.kafka.connect.transforms.ExtractField$Value",
-			"transforms.id.field": "id",
-		}, nil)
+		s.createSink(fmt.Sprint("sink", i), filepath.Join(dir, fmt.Sprint(i)))
 	}
 	want := int64(b.partitions * b.batches * b.records * len("10000\n"))
 	for i := range b.readers {
@@ -91,16 +107,58 @@ func (b backlog) sink(s *site) {
 
 // scan runs filters that match one record of each batch.
 func (b backlog) scan(s *site) {
-	const create = "CREATE STREAM orders (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');"
+	const create = "CREATE STREAM orders (id INT, text STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');"
 	s.call(http.MethodPost, s.url["sql"]+"/ksql", map[string]string{"ksql": create}, nil)
 	s.concurrently(b.readers, func(int) error {
 		var rows json.RawMessage
-		query := map[string]string{"ksql": "SELECT id FROM orders WHERE id = 10005;"}
+		query := map[string]string{"ksql": "SELECT id, text FROM orders WHERE id = 10005;"}
 		err := s.try(http.MethodPost, s.url["sql"]+"/query", query, &rows)
-		if got, want := bytes.Count(rows, []byte("[10005]")), b.partitions*b.batches; err == nil && got != want {
+		if got, want := bytes.Count(rows, []byte("[10005,")), b.partitions*b.batches; err == nil && got != want {
 			end := rows[max(0, len(rows)-300):]
 			return fmt.Errorf("got %d rows, want %d; the response ends with %s", got, want, end)
 		}
 		return err
+	})
+}
+
+// export downloads the topic from the console, once for each reader.
+func (b backlog) export(s *site) {
+	url := s.url["console"] + "/api/clusters/-/topics/orders/export?from=oldest"
+	s.concurrently(b.readers, func(int) error {
+		return s.stream(http.MethodGet, url, nil, func(file io.Reader) error {
+			lines, got, want := bufio.NewScanner(file), 0, b.partitions*b.batches*b.records
+			for lines.Scan() {
+				got++
+			}
+			return wait.Expect(got == want, "the export has %d of %d records: %v", got, want, lines.Err())
+		})
+	})
+}
+
+// poll reads the topic through the REST Proxy, with one consumer instance for each reader.
+func (b backlog) poll(s *site) {
+	var partitions []map[string]any
+	for p := range b.partitions {
+		partitions = append(partitions, map[string]any{"topic": "orders", "partition": p})
+	}
+	instance := func(i int) string { return fmt.Sprintf("%s/consumers/group%d/instances/reader", s.url["rest"], i) }
+	for i := range b.readers {
+		settings := map[string]string{"name": "reader", "format": "json", "auto.offset.reset": "earliest"}
+		s.call(http.MethodPost, fmt.Sprintf("%s/consumers/group%d", s.url["rest"], i), settings, nil)
+		s.call(http.MethodPost, instance(i)+"/assignments", map[string]any{"partitions": partitions}, nil)
+	}
+	read, want := make([]int, b.readers), b.partitions*b.batches*b.records
+	s.concurrently(b.readers, func(i int) error {
+		for read[i] < want {
+			err := s.stream(http.MethodGet, instance(i)+"/records", nil, func(response io.Reader) error {
+				text, err := io.ReadAll(response)
+				read[i] += bytes.Count(text, []byte(`"offset":`))
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return wait.Expect(read[i] == want, "reader %d has read %d of %d records", i, read[i], want)
 	})
 }

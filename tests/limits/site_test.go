@@ -42,7 +42,7 @@ type site struct {
 	cpuBefore time.Duration     // the CPU time of the measured service that does not count
 }
 
-func startSite(t *testing.T, services []string) *site {
+func startSite(t *testing.T, services []string, flags ...string) *site {
 	s := &site{t: t, services: services, url: map[string]string{}}
 	for _, name := range []string{"registry", "connect", "console", "sql", "rest", "balancer", "mirror"} {
 		s.url[name] = "http://" + ports.Address(t)
@@ -59,6 +59,7 @@ func startSite(t *testing.T, services []string) *site {
 		properties["mirror"] = []string{"source.bootstrap.servers=" + s.source.node.Kafka, "topics=.*"}
 	}
 	s.options = node.Options{Data: filepath.Join(dir, "data"), Env: []string{"GOGC=", "GOMEMLIMIT="}}
+	s.options.Flags = flags
 	for _, name := range services {
 		file := filepath.Join(dir, name+".properties")
 		text := strings.Join(append(properties[name], "listeners="+s.url[name]), "\n")
@@ -140,6 +141,17 @@ func (s *site) call(method, url string, body, result any) {
 // try sends a request, and decodes the response unless result is nil. It encodes the body as JSON unless the body
 // is nil or a []byte. Any goroutine may call it.
 func (s *site) try(method, url string, body, result any) error {
+	return s.stream(method, url, body, func(response io.Reader) error {
+		text, err := io.ReadAll(response)
+		if err != nil || result == nil {
+			return err
+		}
+		return json.Unmarshal(text, result)
+	})
+}
+
+// stream is like try, but passes the body of a successful response to read.
+func (s *site) stream(method, url string, body any, read func(io.Reader) error) error {
 	data, isRaw := body.([]byte)
 	if !isRaw && body != nil {
 		data, _ = json.Marshal(body) // the tests pass maps and strings
@@ -154,14 +166,11 @@ func (s *site) try(method, url string, body, result any) error {
 		return err
 	}
 	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	switch {
-	case response.StatusCode >= http.StatusMultipleChoices:
+	if response.StatusCode >= http.StatusMultipleChoices {
+		text, _ := io.ReadAll(response.Body) // the status suffices
 		return &statusError{response.StatusCode, response.Header.Get("Retry-After"), text}
-	case err != nil || result == nil:
-		return err
 	}
-	return json.Unmarshal(text, result)
+	return read(response.Body)
 }
 
 // concurrently runs clients at the same time. A client starts again after a refusal that asks for a retry.
