@@ -92,9 +92,12 @@ func (s *site) crashes(service string) int {
 func (s *site) watchCrashes() {
 	states := map[string]func() (string, error){
 		"connect": func() (string, error) {
-			var status struct{ Tasks []struct{ State string } }
+			var status struct {
+				Connector struct{ State string }
+				Tasks     []struct{ State string }
+			}
 			err := s.try(http.MethodGet, s.url["connect"]+"/connectors/sink/status", nil, &status)
-			return fmt.Sprint(status.Tasks), err
+			return fmt.Sprint(status), err
 		},
 		"sql": func() (string, error) {
 			var list []struct{ Queries []struct{ State string } }
@@ -133,6 +136,6 @@ func (s *site) checkDoctor() error {
 	doctor := exec.CommandContext(s.t.Context(), node.Binary(s.t), "doctor", "--brokers", s.node.Kafka)
 	doctor.Env = []string{"HOME=" + s.t.TempDir()}
 	output, _ := doctor.CombinedOutput() // it exits with an error because of its findings
-	text := strings.Join(strings.Fields(string(output)), " ")
-	return wait.Expect(strings.Count(text, "because it ran out of memory") >= len(s.services), "doctor says: %s", output)
+	causes := bytes.Count(output, []byte("because it ran out of memory"))
+	return wait.Expect(causes >= len(s.services), "doctor says: %s", output)
 }

@@ -35,5 +35,9 @@ func TestTasksOfACrashingWorkerAreNotRunning(t *testing.T) {
 		if got := c.reader.TaskStatus(id).State; got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
+		c.reader.TakeStatus([]byte("status-connector-c"), value, 0)
+		if got := c.reader.ConnectorStatus("c").State; got != c.want {
+			t.Errorf("%s: the connector is %s, want %s", name, got, c.want)
+		}
 	}
 }

@@ -44,9 +44,14 @@ func (h *Herder) status(state worker.State, trace string) Status {
 	return s
 }
 
-// TaskStatus returns the status of a task. The tasks of a worker that keeps crashing are restarting, not running.
-func (h *Herder) TaskStatus(id worker.TaskID) Status {
-	s := h.Store.TaskStatus(id)
+// TaskStatus returns the status of a task, as users see it.
+func (h *Herder) TaskStatus(id worker.TaskID) Status { return h.shown(h.Store.TaskStatus(id)) }
+
+// ConnectorStatus returns the status of a connector, as users see it.
+func (h *Herder) ConnectorStatus(name string) Status { return h.shown(h.Store.ConnectorStatus(name)) }
+
+// shown applies the probation to a stored status. The work of a worker that keeps crashing is restarting, not running.
+func (h *Herder) shown(s Status) Status {
 	if s.WorkerID == h.WorkerID() { // the process that crashed may have written it
 		s.Probation = h.Probation
 	}
@@ -64,8 +69,10 @@ func (h *Herder) Report(id worker.TaskID, state worker.State, trace string) {
 
 // reportConnector writes a connector's status if it has changed.
 func (h *Herder) reportConnector(name string, state worker.State, trace string) {
-	now, old := h.status(state, trace), h.ConnectorStatus(name)
-	if now.State == old.State && now.WorkerID == old.WorkerID && (now.Trace == nil) == (old.Trace == nil) && (now.Trace == nil || *now.Trace == *old.Trace) {
+	now, old := h.status(state, trace), h.Store.ConnectorStatus(name)
+	sameProcess := now.WorkerID == old.WorkerID && now.Probation == old.Probation
+	sameTrace := (now.Trace == nil) == (old.Trace == nil) && (now.Trace == nil || *now.Trace == *old.Trace)
+	if now.State == old.State && sameProcess && sameTrace {
 		return
 	}
 	h.writeStatus("status-connector-"+name, now)
