@@ -16,7 +16,8 @@ func TestLargeInputIsRefusedWhileMemoryIsInUse(t *testing.T) {
 	conn := s.connect("ann", "")
 	text := strings.Repeat("x", 300_000)
 	insert := func(lines ...string) (status int, body string) {
-		return s.read(s.Client.Post(s.URL+"/inserts-stream", "text/plain", strings.NewReader(strings.Join(lines, "\n"))))
+		input := strings.NewReader(strings.Join(lines, "\n"))
+		return s.read(s.Client.Post(s.URL+"/inserts-stream", "text/plain", input))
 	}
 	const target, small = `{"target":"clicks"}`, `{"page":"a","n":1}`
 	large := fmt.Sprintf(`{"page":%q,"n":1}`, text[:60_000])

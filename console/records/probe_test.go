@@ -45,7 +45,8 @@ func TestOwnWorkIsNoSlowBroker(t *testing.T) {
 	}
 	on := &workClock{}
 	s := &search{
-		Reader: &Reader{Memory: budget.New(), Client: client, Topic: "t"}, clock: on, working: make(chan struct{}, readersMax), pace: settled(0, 1),
+		Reader: &Reader{Memory: budget.New(), Client: client, Topic: "t"}, clock: on,
+		working: make(chan struct{}, readersMax), pace: settled(0, 1),
 		q:      Query{Filter: func(*Record) bool { on.work(); return false }},
 		report: func([]*Record, Progress) error { return nil },
 	}

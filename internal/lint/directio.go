@@ -15,7 +15,7 @@ import (
 //   - the connection of internal/security/kerberos to the operating system, and its test KDC;
 //   - internal/security/masterkey, which reads key files and calls key servers for the injected master key;
 //   - internal/security/identity and internal/httpclient/awsconfig, which share the real clock and files with the clouds' libraries;
-//   - internal/client/kafkaclient/wake, violation and fetchlimit, workarounds for franz-go that use that library's clock.
+//   - internal/client/kafkaclient/wake, violation and fetchlimit, which work inside franz-go and use its clock.
 var directIOAllowed = []string{
 	"internal/simhook/simcore", "sim/internal/overlay", "sim/internal/engine", "sim/internal/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "streams",
 	"connect/connectors", "connect/internal/connectors", "connect/internal/conntest",

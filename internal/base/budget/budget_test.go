@@ -108,27 +108,28 @@ func TestStepsWaitInOrderAndALargeStepRunsAlone(t *testing.T) {
 
 func TestClaimsAreGrantedInOrder(t *testing.T) {
 	b := WithLimit(64 << 20) // overdrafts get 16 MiB
-	granted := func(c *Claim) bool {
-		select {
-		case <-c.Granted():
-			return true
-		default:
-			return false
+	expect := func(want string, claims ...*Claim) {
+		t.Helper()
+		got := ""
+		for _, c := range claims {
+			select {
+			case <-c.Granted():
+				got += "+"
+			default:
+				got += "-"
+			}
+		}
+		if got != want {
+			t.Fatalf("the granted claims are %s, want %s", got, want)
 		}
 	}
 	first, ahead, huge := b.Claim(10<<20, Urgent), b.Claim(1<<20, Ahead), b.Claim(20<<20, Urgent)
 	fits, next, small := b.Claim(3<<20, Urgent), b.Claim(4<<20, Urgent), b.Claim(1<<20, Urgent)
-	if !granted(first) || granted(ahead) || granted(huge) || !granted(fits) || granted(next) || granted(small) {
-		t.Fatal("only the first claim and the one that fits behind it may be granted")
-	}
+	expect("+--+--", first, ahead, huge, fits, next, small)
 	first.Release()
-	if !granted(ahead) || granted(huge) || !granted(next) || !granted(small) {
-		t.Fatal("all but the huge claim must be granted")
-	}
+	expect("+-++", ahead, huge, next, small)
 	for _, c := range []*Claim{ahead, fits, next, small} {
 		c.Release()
 	}
-	if !granted(huge) {
-		t.Error("the huge claim is not granted alone")
-	}
+	expect("+", huge)
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/secure/client"
 	"github.com/moldau/moldau/internal/security/jaas"
 	"github.com/moldau/moldau/internal/security/mskiam"
@@ -138,7 +140,8 @@ func OpenSignalTopic(task *sdk.Task, stored map[string]any) (_ *SignalTopic, err
 	if options == nil {
 		return t, nil
 	}
-	if t.client, err = kgo.NewClient(append(options, kgo.WithLogger(signalLogger{task}))...); err != nil {
+	options = fetchlimit.Wrap(budget.New(), append(options, kgo.WithLogger(signalLogger{task})))
+	if t.client, err = kgo.NewClient(options...); err != nil {
 		return nil, fmt.Errorf("signal.kafka.bootstrap.servers: %w", err)
 	}
 	return t, nil
