@@ -35,7 +35,7 @@ func readerDimensions() (all []dimension) {
 		{"compression-ratio", 2000, func(n int) backlog { return backlog{12, 2, 500, n, 4, zstd} }},
 		{"partitions", 20, func(n int) backlog { return backlog{n, 2, 500, 1500, 4, zstd} }},
 		{"readers", 6, func(n int) backlog { return backlog{3, 10, 1000, 350, n, zstd} }},
-		{"uncompressed-readers", 10, func(n int) backlog { return backlog{3, 2, 500, 1950, n, none} }},
+		{"uncompressed-readers", 10, func(n int) backlog { return backlog{3, 4, 500, 1950, n, none} }},
 	}
 	for _, shape := range shapes {
 		write := func(s *site, size int) { shape.of(size).write(s) }

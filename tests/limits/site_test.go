@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -178,6 +179,7 @@ func (s *site) stream(method, url string, body any, read func(io.Reader) error) 
 func (s *site) concurrently(clients int, client func(i int) error) {
 	s.t.Helper()
 	results := make(chan error, clients)
+	var attempts atomic.Int64
 	for i := range clients {
 		go func() {
 			var err error
@@ -187,6 +189,7 @@ func (s *site) concurrently(clients int, client func(i int) error) {
 				if bits.OnesCount(uint(seconds)) > 1 && seconds%backoffSecondsMax != 0 {
 					return err
 				}
+				attempts.Add(1)
 				err = client(i)
 				refusal, isStatus := err.(*statusError)
 				if err == nil || (isStatus && refusal.retryAfter != "") {
@@ -199,4 +202,5 @@ func (s *site) concurrently(clients int, client func(i int) error) {
 	for range clients {
 		s.must(<-results)
 	}
+	s.t.Logf("%d attempts of %d clients", attempts.Load(), clients)
 }
