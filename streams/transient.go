@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -263,6 +264,9 @@ func (f *feed) pass(to int64) {
 
 // skipGaps advances the partitions whose last records were removed by retention or compaction.
 func (x *transient) skipGaps(ctx context.Context) error {
+	if x.delayed() { // a probe would read the batch for which the budget has no room
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, gapTimeout)
 	defer cancel()
 	for _, f := range x.all {
@@ -284,6 +288,12 @@ func (x *transient) skipGaps(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// delayed reports whether records have arrived, but wait for memory.
+func (x *transient) delayed() bool {
+	limiter, isLimited := x.cl.OptValue(kgo.WithDecompressor).(*fetchlimit.Limiter)
+	return isLimited && limiter.Delays()
 }
 
 // fit keeps the run within its budget.

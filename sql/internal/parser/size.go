@@ -6,16 +6,14 @@ func TreeBytes(script string) int {
 	const tokenBytes = 80
 	bytes := 0
 	for script != "" {
-		kind, size := symbolToken, 1
-		switch c := script[0]; {
-		case c <= ' ':
-			kind = commentToken
+		c, size := script[0], 1
+		switch {
 		case isWordStart(c):
 			size = span(script, 0, isWordPart)
-		case c != ',' && c != '(' && c != ')':
-			kind, size, _ = scan(script)
+		case c > ' ' && c != ',' && c != '(' && c != ')':
+			_, size, _ = scan(script)
 		}
-		if kind != commentToken {
+		if c > ' ' {
 			bytes += tokenBytes
 		}
 		script = script[max(1, size):]

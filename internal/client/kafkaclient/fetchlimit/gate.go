@@ -68,6 +68,13 @@ func (l *Limiter) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _
 	l.ledger.of(broker.NodeID).read = true
 }
 
+// Delays reports whether a response of the client waits for memory.
+func (l *Limiter) Delays() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.gate.waiters) > 0
+}
+
 // waiter is a response at the gate. One goroutine uses it.
 type waiter struct {
 	limiter       *Limiter

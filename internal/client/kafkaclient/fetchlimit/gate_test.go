@@ -61,9 +61,7 @@ func TestManyReadersOfUncompressedBatches(t *testing.T) {
 func awaitResponse(t *testing.T, client *kgo.Client) {
 	l := client.OptValue(kgo.WithDecompressor).(*Limiter)
 	err := wait.Every(time.Minute, time.Millisecond, func() error {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return wait.Expect(len(l.gate.waiters) > 0 || client.BufferedFetchRecords() > 0, "the client has no response")
+		return wait.Expect(l.Delays() || client.BufferedFetchRecords() > 0, "the client has no response")
 	})
 	if err != nil {
 		t.Fatal(err)
