@@ -19,6 +19,8 @@ const crashWindow = 10 * time.Minute
 const (
 	outOfMemory = "it ran out of memory: reduce its work, or raise moldau.service.memory.bytes"
 	panicked    = "it panicked: report the stack trace in the node's log"
+	// aborted is for a stack dump without a known message. A failed allocation inside the runtime can cause one.
+	aborted = "Go's runtime ended it, possibly for lack of memory: see the node's log"
 )
 
 // crashCauseOf returns the cause that a line of Go's runtime announces, or "".
@@ -29,6 +31,8 @@ func crashCauseOf(line string) string {
 		return outOfMemory
 	case isFatal, strings.HasPrefix(line, "panic: "):
 		return panicked
+	case strings.HasPrefix(line, "goroutine ") && strings.Contains(line, " gp=0x"):
+		return aborted
 	}
 	return ""
 }
@@ -77,7 +81,7 @@ func parseProbation(text string) (p service.Probation) {
 func (c *child) noteCrash(cause string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if cause != "" {
+	if c.crashCause == "" || (cause != "" && cause != aborted) {
 		c.crashCause = cause
 	}
 }

@@ -37,4 +37,11 @@ func TestRepeatedCrashesKeepAServiceDown(t *testing.T) {
 	if report := restart(`level=ERROR msg="panic: in a log line"`, time.Second); report.Exit != "" {
 		t.Errorf("after a signal: %s", report.Exit)
 	}
+	const dump = "goroutine 0 gp=0xc000002380 m=2 mp=0xc000080008 [idle]:"
+	restart(dump, time.Second)
+	one.noteCrash(crashCauseOf(fatal))
+	report = restart(dump, time.Second)
+	if !strings.Contains(report.Exit, "2 times in a row, because it ran out of memory") {
+		t.Errorf("after a crash without a message, and one with a message: %q", report.Exit)
+	}
 }
