@@ -26,8 +26,8 @@ func TestCrashesForLackOfMemory(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux enforces the hard memory limit of a service")
 	}
-	const before, large, after = 1000, 400_000, 1000
-	scarce := node.SetFlags("moldau.service.memory.bytes=100000000")
+	const before, large, after = 1000, 600_000, 1000
+	scarce := node.SetFlags("moldau.service.memory.bytes=90000000")
 	s := startSite(t, []string{"connect", "sql"}, slices.Concat(scarce, node.SetFlags("message.max.bytes=4000000"))...)
 	s.createTopic("orders", 1)
 	file := filepath.Join(t.TempDir(), "ids")
