@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,7 +43,7 @@ type site struct {
 	cpuBefore time.Duration     // the CPU time of the measured service that does not count
 }
 
-func startSite(t *testing.T, services []string) *site {
+func startSite(t *testing.T, services []string, flags ...string) *site {
 	s := &site{t: t, services: services, url: map[string]string{}}
 	for _, name := range []string{"registry", "connect", "console", "sql", "rest", "balancer", "mirror"} {
 		s.url[name] = "http://" + ports.Address(t)
@@ -59,6 +60,7 @@ func startSite(t *testing.T, services []string) *site {
 		properties["mirror"] = []string{"source.bootstrap.servers=" + s.source.node.Kafka, "topics=.*"}
 	}
 	s.options = node.Options{Data: filepath.Join(dir, "data"), Env: []string{"GOGC=", "GOMEMLIMIT="}}
+	s.options.Flags = flags
 	for _, name := range services {
 		file := filepath.Join(dir, name+".properties")
 		text := strings.Join(append(properties[name], "listeners="+s.url[name]), "\n")
@@ -140,6 +142,17 @@ func (s *site) call(method, url string, body, result any) {
 // try sends a request, and decodes the response unless result is nil. It encodes the body as JSON unless the body
 // is nil or a []byte. Any goroutine may call it.
 func (s *site) try(method, url string, body, result any) error {
+	return s.stream(method, url, body, func(response io.Reader) error {
+		text, err := io.ReadAll(response)
+		if err != nil || result == nil {
+			return err
+		}
+		return json.Unmarshal(text, result)
+	})
+}
+
+// stream is like try, but passes the body of a successful response to read.
+func (s *site) stream(method, url string, body any, read func(io.Reader) error) error {
 	data, isRaw := body.([]byte)
 	if !isRaw && body != nil {
 		data, _ = json.Marshal(body) // the tests pass maps and strings
@@ -154,14 +167,11 @@ func (s *site) try(method, url string, body, result any) error {
 		return err
 	}
 	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	switch {
-	case response.StatusCode >= http.StatusMultipleChoices:
+	if response.StatusCode >= http.StatusMultipleChoices {
+		text, _ := io.ReadAll(response.Body) // the status suffices
 		return &statusError{response.StatusCode, response.Header.Get("Retry-After"), text}
-	case err != nil || result == nil:
-		return err
 	}
-	return json.Unmarshal(text, result)
+	return read(response.Body)
 }
 
 // concurrently runs clients at the same time. A client starts again after a refusal that asks for a retry.
@@ -169,6 +179,7 @@ func (s *site) try(method, url string, body, result any) error {
 func (s *site) concurrently(clients int, client func(i int) error) {
 	s.t.Helper()
 	results := make(chan error, clients)
+	var attempts atomic.Int64
 	for i := range clients {
 		go func() {
 			var err error
@@ -178,6 +189,7 @@ func (s *site) concurrently(clients int, client func(i int) error) {
 				if bits.OnesCount(uint(seconds)) > 1 && seconds%backoffSecondsMax != 0 {
 					return err
 				}
+				attempts.Add(1)
 				err = client(i)
 				refusal, isStatus := err.(*statusError)
 				if err == nil || (isStatus && refusal.retryAfter != "") {
@@ -190,4 +202,5 @@ func (s *site) concurrently(clients int, client func(i int) error) {
 	for range clients {
 		s.must(<-results)
 	}
+	s.t.Logf("%d attempts of %d clients", attempts.Load(), clients)
 }

@@ -105,3 +105,31 @@ func TestStepsWaitInOrderAndALargeStepRunsAlone(t *testing.T) {
 		}
 	})
 }
+
+func TestClaimsAreGrantedInOrder(t *testing.T) {
+	b := WithLimit(64 << 20) // overdrafts get 16 MiB
+	expect := func(want string, claims ...*Claim) {
+		t.Helper()
+		got := ""
+		for _, c := range claims {
+			select {
+			case <-c.Granted():
+				got += "+"
+			default:
+				got += "-"
+			}
+		}
+		if got != want {
+			t.Fatalf("the granted claims are %s, want %s", got, want)
+		}
+	}
+	first, ahead, huge := b.Claim(10<<20, Urgent), b.Claim(1<<20, Ahead), b.Claim(20<<20, Urgent)
+	fits, next, small := b.Claim(3<<20, Urgent), b.Claim(4<<20, Urgent), b.Claim(1<<20, Urgent)
+	expect("+--+--", first, ahead, huge, fits, next, small)
+	first.Release()
+	expect("+-++", ahead, huge, next, small)
+	for _, c := range []*Claim{ahead, fits, next, small} {
+		c.Release()
+	}
+	expect("+", huge)
+}
