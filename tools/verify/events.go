@@ -35,9 +35,6 @@ type testEvents struct {
 	started  int               // the number of tests
 	messages map[string]string // the first line of the last message of each test
 	partial  []byte            // an incomplete line
-	// fuzzRace means that fuzzing has failed without a finding. Go 1.26 sometimes reports the end of
-	// -fuzztime as an error (go.dev/issue/75804).
-	fuzzRace bool
 }
 
 var testMessage = regexp.MustCompile(`^\s+\S+\.go:\d+: ?(.*)`)
@@ -74,8 +71,6 @@ func (e *testEvents) parse(line []byte) string {
 		e.result.failures = append(e.result.failures, name)
 	case event.Action == "skip":
 		e.skipped(name, e.messages[name])
-	case strings.HasPrefix(event.Test, "Fuzz") && event.Output == "    context deadline exceeded\n":
-		e.fuzzRace = true
 	default:
 		if match := testMessage.FindStringSubmatch(event.Output); match != nil {
 			e.messages[name] = match[1]

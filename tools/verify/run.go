@@ -17,9 +17,6 @@ import (
 // statusMissingPeer is the exit status with which a script reports that it cannot run.
 const statusMissingPeer = 77
 
-// fuzzRaceRetries is how often a command is repeated after the race in Go's fuzzer.
-const fuzzRaceRetries = 2
-
 type runner struct {
 	journal  *journal
 	rules    []skipRule
@@ -123,7 +120,7 @@ func (r runner) step(ctx context.Context, s step, res *result) (err error) {
 			res.passed++
 			res.resumed++
 			res.duration += r.journal.duration(c)
-		} else if err := r.command(ctx, s, c, log, res, fuzzRaceRetries); err != nil {
+		} else if err := r.command(ctx, s, c, log, res); err != nil {
 			return err
 		}
 	}
@@ -153,7 +150,7 @@ func (s step) canRun(res *result) bool {
 }
 
 // command runs one command and adds its outcome to the result.
-func (r runner) command(ctx context.Context, s step, c command, log io.Writer, res *result, retries int) error {
+func (r runner) command(ctx context.Context, s step, c command, log io.Writer, res *result) error {
 	fmt.Fprintf(log, "== %s\n", c)
 	failures, missing, omitted := len(res.failures), len(res.missing), len(res.omitted)
 	events := &testEvents{log: log, rules: r.rules, result: res, messages: map[string]string{}}
@@ -173,9 +170,6 @@ func (r runner) command(ctx context.Context, s step, c command, log io.Writer, r
 		return ctx.Err()
 	case limited.Err() != nil:
 		res.failures = append(res.failures, fmt.Sprintf("%s: stopped at the time limit of %s", c, s.limit))
-	case events.fuzzRace && retries > 0:
-		res.failures = res.failures[:failures]
-		return r.command(ctx, s, c, log, res, retries-1)
 	case exited && exit.ExitCode() == statusMissingPeer:
 		res.missing = append(res.missing, c.String()+": a peer is missing")
 	case err != nil:

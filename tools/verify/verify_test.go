@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -113,30 +112,6 @@ func TestResults(t *testing.T) {
 		expectRun(t.Context(), t, []step{c.step, fake("last", "true")}, c.status, c.pattern)
 	}
 	expectText(t, string(must(os.ReadFile("out/verify/a-b.log"))), "\nout\nerr\n== .*\nnext\n")
-}
-
-// Only the error of Go's fuzzer itself repeats a command. A finding with the same text has a position.
-func TestFuzzerRaceIsRepeated(t *testing.T) {
-	for _, c := range []struct {
-		output          string
-		failures, calls int
-		status          int
-	}{
-		{"    context deadline exceeded", 1, 2, exitPassed},
-		{"    context deadline exceeded", 9, 1 + fuzzRaceRetries, exitFailed},
-		{"    a_test.go:1: context deadline exceeded", 1, 1, exitFailed},
-	} {
-		enterRepository(t)
-		s := fake("a", fmt.Sprintf(`printf x >>out/ran; echo '{"Action":"run","Test":"FuzzA"}'
-			(($(wc -c <out/ran) > %d)) && exit
-			echo '{"Action":"output","Test":"FuzzA","Output":"%s\n"}'; echo '{"Action":"fail","Test":"FuzzA"}'; false`, c.failures, c.output))
-		s.commands[0] = append(s.commands[0], "-json")
-		expectRun(t.Context(), t, []step{s}, c.status)
-		calls := len(must(os.ReadFile("out/ran")))
-		if calls != c.calls {
-			t.Errorf("%+v: %d calls", c, calls)
-		}
-	}
 }
 
 func TestResumesOnlyOnTheSameTree(t *testing.T) {
