@@ -23,7 +23,7 @@ QUICK_LOADS := lz4,1k-16k,50-producers
 KARAPACE := 3bbc1f8d30d7b650f49b75128ba9a46fdab61a67
 # These programs are not in tools/go.mod, because CI does not need them.
 ACTIONLINT ?= go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-GOVULNCHECK ?= go run golang.org/x/vuln/cmd/govulncheck@v1.10.0
+GOVULNCHECK ?= go run golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
 export CGO_ENABLED ?= 0
 # Go recompiles everything when the flags differ, so all targets use the flags of the binary.

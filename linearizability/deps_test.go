@@ -13,7 +13,6 @@ import (
 // importable lists the allowed imports outside the standard library.
 var importable = []string{
 	"github.com/anishathalye/porcupine",
-	"github.com/go-json-experiment/json", "github.com/go-json-experiment/json/jsontext", // part of the standard library from Go 1.27
 	"github.com/moldau/moldau/linearizability/history",
 }
 

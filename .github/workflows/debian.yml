@@ -23,7 +23,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       # The tests of the native simulator fail unless TriedVersions in sim/internal/overlay lists this Go version.
-      image: golang:1.26.8-bookworm
+      image: golang:1.27.5-bookworm
       # The tests of direct I/O and Kubernetes cannot run on the container's overlay file system, so /tmp is a volume.
       volumes:
         - /tmp

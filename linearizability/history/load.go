@@ -2,11 +2,10 @@ package history
 
 import (
 	"bufio"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Limits restricts the size of the input that Load accepts.

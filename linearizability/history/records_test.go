@@ -2,10 +2,10 @@ package history_test
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"reflect"
 	"testing"
 
-	"github.com/go-json-experiment/json"
 	"pgregory.net/rapid"
 
 	"github.com/moldau/moldau/linearizability/history"

@@ -2,11 +2,10 @@ package history
 
 import (
 	"bufio"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"io"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Writer writes a history line by line. It is not safe for concurrent use. After an error, every

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/dlclark/regexp2"
+	"github.com/dlclark/regexp2/v2"
 	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"golang.org/x/text/language"
@@ -125,7 +125,13 @@ func compilePattern(text string) (jsonschema.Regexp, error) {
 	if re, err := regexp.Compile(text); err == nil {
 		return re, nil
 	}
-	re, err := regexp2.Compile(text, regexp2.ECMAScript)
+	// Without its Unicode flag, ECMAScript would read \p{L} as text. With it, it rejects escapes such as \_,
+	// which Java accepts.
+	anyDepth := regexp2.OptionMaxBacktrackingStackSize(-1) // the timeout limits it
+	re, err := regexp2.Compile(text, regexp2.ECMAScript|regexp2.Unicode, anyDepth)
+	if err != nil {
+		re, err = regexp2.Compile(text, regexp2.RE2, anyDepth)
+	}
 	if err != nil {
 		return nil, err
 	}

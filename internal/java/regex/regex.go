@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dlclark/regexp2"
-	"github.com/dlclark/regexp2/syntax"
+	"github.com/dlclark/regexp2/v2"
+	"github.com/dlclark/regexp2/v2/syntax"
 )
 
 // Limits on a pattern, and on the search of one text by the backtracking engine.
@@ -62,7 +62,7 @@ func compile(pattern, prefix, suffix string) (*Regexp, error) {
 }
 
 func compileBacktracking(text string) (*regexp2.Regexp, error) {
-	re, err := regexp2.Compile(text, regexp2.None)
+	re, err := regexp2.Compile(text, regexp2.OptionMaxBacktrackingStackSize(-1)) // the timeout limits it
 	if invalid, ok := errors.AsType[*syntax.Error](err); ok {
 		err = fmt.Errorf(string(invalid.Code), invalid.Args...) // without the translated text
 	}
@@ -104,11 +104,6 @@ func (re *Regexp) Find(text string, limit int) ([][]int, error) {
 	if re.isLinear(text) && (limit == 1 || !re.findsEmpty) {
 		return re.findLinear(text, limit), nil
 	}
-	var offsets []int // of each rune, and of the end
-	for i := range text {
-		offsets = append(offsets, i)
-	}
-	offsets = append(offsets, len(text))
 	var matches [][]int
 	deadline := time.Now().Add(timeout)
 	m, err := re.backtracking.FindStringMatch(text)
@@ -118,7 +113,8 @@ func (re *Regexp) Find(text string, limit int) ([][]int, error) {
 			if len(g.Captures) == 0 {
 				match = append(match, -1, -1)
 			} else {
-				match = append(match, offsets[g.Index], offsets[g.Index+g.Length])
+				start, length := g.ByteRange()
+				match = append(match, start, start+length)
 			}
 		}
 		if matches = append(matches, match); len(matches) == limit {

@@ -3,14 +3,13 @@ package apiv2
 import (
 	"cmp"
 	"encoding/hex"
+	"encoding/json/v2"
 	"errors"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"

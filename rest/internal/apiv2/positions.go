@@ -2,10 +2,9 @@ package apiv2
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"math"
 	"net/http"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/moldau/moldau/rest/internal/consumer"
 	"github.com/moldau/moldau/rest/internal/metadata"

@@ -2,9 +2,9 @@ package apiv3
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/rest/internal/formats"

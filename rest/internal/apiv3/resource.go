@@ -2,10 +2,9 @@ package apiv3
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"fmt"
 	"net/http"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/rest/internal/wire"

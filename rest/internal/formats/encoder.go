@@ -1,9 +1,8 @@
 package formats
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/moldau/moldau/serde"
 )

@@ -2,14 +2,13 @@ package formats
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // normalize writes valid JSON as Confluent's proxy does, which parses and writes it with Jackson. The

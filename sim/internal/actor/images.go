@@ -2,8 +2,7 @@ package actor
 
 import (
 	"bytes"
-
-	"github.com/go-json-experiment/json"
+	"encoding/json/v2"
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/linearizability/history"

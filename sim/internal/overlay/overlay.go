@@ -24,7 +24,7 @@ const (
 )
 
 // TriedVersions lists the Go versions with which Native is known to work on linux/amd64.
-var TriedVersions = []string{"go1.26.8"}
+var TriedVersions = []string{"go1.27.5"}
 
 // ErrUnknownToolchain is returned by New if Native does not support the toolchain.
 var ErrUnknownToolchain = errors.New("the native overlay does not support this toolchain")

@@ -1,12 +1,11 @@
 package snapshots
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"iter"
 	"reflect"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 )

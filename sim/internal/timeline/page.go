@@ -3,12 +3,11 @@ package timeline
 import (
 	"cmp"
 	_ "embed"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"html/template"
 	"io"
 	"slices"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/moldau/moldau/linearizability/history"
 )
