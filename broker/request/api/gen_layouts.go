@@ -51,7 +51,7 @@ var primitives = map[string]string{
 	// A structure without known tags ends with appendWithCount. In other
 	// structures, the switch over the known tags adds them to the shape.
 	"v.UnknownTags.appendWithCount": "T",
-	"v.UnknownTags.AppendEach":      "",
+	"v.UnknownTags.appendEach":      "",
 	"kbin.AppendUvarint":            "",
 	"appendTagSize":                 "",
 }
