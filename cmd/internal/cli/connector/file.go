@@ -115,7 +115,9 @@ func jsonObject(name, text string) (map[string]any, error) {
 	var syntax *json.SyntaxError
 	switch err := d.Decode(&value); {
 	case errors.As(err, &syntax):
-		at := min(max(int(syntax.Offset)-1, 0), len(text)-1)
+		end := min(int(syntax.Offset), len(text))
+		_, size := utf8.DecodeLastRuneInString(text[:end])
+		at := end - size
 		return nil, errorAt(at, "invalid JSON: %s", jsonHint(text[:at], text[at:], err))
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, fmt.Errorf("%s: unexpected end of JSON: is a brace or a quote missing?", name)

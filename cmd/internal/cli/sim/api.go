@@ -132,8 +132,10 @@ func decode[T any](body io.Reader) (items []T, err error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	err = decoder.Decode(&items)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
-		return nil, fmt.Errorf("field %s must be a string", wrong.Field)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if _, field, isMember := strings.Cut(wrong.Field, "."); isMember { // the path starts with the item's index
+			return nil, fmt.Errorf("field %s must be a string", field)
+		}
 	}
 	if err == nil && decoder.InputOffset() < int64(len(text)) {
 		err = errors.New("text follows the value")

@@ -35,8 +35,9 @@ func ReadJSON(path string) (JSON, error) {
 	}
 	var syntax *json.SyntaxError
 	if errors.As(json.Unmarshal([]byte(file.text), new(json.RawMessage)), &syntax) {
-		at := JSON{file: file, offset: max(int(syntax.Offset)-1, 0)}
-		if r, _ := utf8.DecodeRuneInString(file.text[at.offset:]); r >= utf8.RuneSelf {
+		r, size := utf8.DecodeLastRuneInString(file.text[:syntax.Offset])
+		at := JSON{file: file, offset: int(syntax.Offset) - size}
+		if r >= utf8.RuneSelf {
 			at.Fail("invalid JSON: unexpected character %#U", r)
 		}
 		at.Fail("invalid JSON: %v", syntax)
