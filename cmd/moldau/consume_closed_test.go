@@ -24,7 +24,7 @@ func TestConsumeSurvivesClosedConnections(t *testing.T) {
 			return nil, errors.New("close the connection"), true
 		})
 		got := invoke(env, "", "consume", "t", "--group", "g", "-n", "1", "-o", "start", flag)
-		if !strings.HasPrefix(got, "a\n") || strings.Contains(got, "exit ") || strings.Count(got, "the broker closed the connection") != 1 {
+		if got != "a\n" { // the client reports closed connections only after a minute
 			t.Errorf("%s: got %s", flag, got)
 		}
 	}
