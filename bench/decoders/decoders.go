@@ -55,7 +55,7 @@ func (c Config) Run(ctx context.Context, w io.Writer, scenarios []load.Scenario)
 		return err
 	}
 	program := filepath.Join(c.Dir, "decode")
-	cc := exec.CommandContext(ctx, "cc", "-O2", "-o", program, "-x", "c", "-", "-ldl")
+	cc := exec.CommandContext(ctx, "cc", "-std=c23", "-O2", "-o", program, "-x", "c", "-", "-ldl")
 	cc.Stdin = strings.NewReader(string(source))
 	if out, err := cc.CombinedOutput(); err != nil {
 		fmt.Fprintf(w, "SKIPPED: cannot compile the program for the C libraries: %v %s\n", err, out)

@@ -11,13 +11,14 @@
 #include <string.h>
 #include <time.h>
 
-enum { CAPACITY = 4 << 20, FILE_MAX = 64 << 20 };
+constexpr size_t CAPACITY = 4 << 20;
+constexpr size_t FILE_MAX = 64 << 20;
 typedef unsigned char byte;
 
 static void *library, *state;
 static byte out[CAPACITY];
 
-static void fail(const char *message) {
+[[noreturn]] static void fail(const char *message) {
 	fprintf(stderr, "%s\n", message);
 	exit(1);
 }
@@ -40,7 +41,7 @@ static uint32_t u32(const byte *p) {
 }
 
 // lz4 decodes the blocks of a frame. Like Kafka, it does not verify the content checksum.
-static size_t lz4(const byte *in, size_t n) {
+static size_t lz4(const byte *in, size_t) {
 	FUNCTION(int, LZ4_decompress_safe, const byte *, byte *, int, int);
 	size_t size = 0, block_sum = in[4] & 0x10 ? 4 : 0;
 	in += in[4] & 0x08 ? 15 : 7;
@@ -115,10 +116,10 @@ static const struct decoder {
 	size_t (*decode)(const byte *, size_t);
 } decoders[] = {
 	{"liblz4", "liblz4.so.1", lz4}, {"libzstd", "libzstd.so.1", zstd}, {"libsnappy", "libsnappy.so.1", snappy},
-	{"libdeflate", "libdeflate.so.0", deflate}, {"libisal", "libisal.so.2", isal}, {"zlib", "libz.so.1", zlib}, {0},
+	{"libdeflate", "libdeflate.so.0", deflate}, {"libisal", "libisal.so.2", isal}, {"zlib", "libz.so.1", zlib}, {},
 };
 
-static void pass(const struct decoder *d, const byte *at, const byte *end, int compare) {
+static void pass(const struct decoder *d, const byte *at, const byte *end, bool compare) {
 	while (at < end) {
 		const byte *want = at + 4 + u32(at);
 		size_t size = d->decode(at + 4, u32(at));
@@ -137,12 +138,12 @@ int main(int argc, char **argv) {
 	byte *data = malloc(FILE_MAX);
 	if (!f || !data) fail("cannot read the batches");
 	const byte *end = data + fread(data, 1, FILE_MAX, f);
-	pass(d, data, end, 1);
+	pass(d, data, end, true);
 	clock_t began = clock();
 	double used = 0;
 	int passes = 0;
 	do {
-		pass(d, data, end, 0);
+		pass(d, data, end, false);
 		passes++;
 		used = (double)(clock() - began) / CLOCKS_PER_SEC;
 	} while (used < atof(argv[3]));
