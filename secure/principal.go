@@ -103,8 +103,8 @@ type attribute struct {
 // type's name.
 type attributeSET []attribute
 
-// DN formats a certificate's subject as Java's X500Principal.getName does, so that ACLs and mapping
-// rules from Kafka match.
+// DN formats a certificate's subject as X500Principal.getName does in Java 17, so that ACLs and
+// mapping rules from Kafka match.
 func DN(rawSubject []byte) string {
 	var names []attributeSET
 	if rest, err := asn1.Unmarshal(rawSubject, &names); err != nil || len(rest) > 0 {
@@ -140,7 +140,7 @@ func isText(v asn1.RawValue) bool {
 	return false
 }
 
-// escaped escapes a value as Java does. Java decodes all string types as UTF-8.
+// escaped escapes a value as Java does. Java 17 decodes all string types as UTF-8.
 func escaped(text []byte) string {
 	s := validUTF8(text)
 	first := len(s) - len(strings.TrimLeft(s, edges))
