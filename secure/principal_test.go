@@ -1,15 +1,16 @@
 package secure
 
 import (
+	"cmp"
 	"encoding/hex"
 	"os/exec"
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/jvm"
 )
 
-// DN must match Java exactly. Otherwise a Deny ACL that was written for Kafka would not apply.
+// DN must match Java 17 exactly. Otherwise a Deny ACL that was written for Kafka would not apply.
 func TestDNIsJavas(t *testing.T) {
 	subjects := []struct{ der, name string }{
 		{"30243110300e060355042a0c074d616c6c6f72793110300e06035504030c076d616c6c6f7279", "CN=mallory,2.5.4.42=#0c074d616c6c6f7279"},
@@ -33,6 +34,13 @@ func TestDNIsJavas(t *testing.T) {
 		{"3000", ""},
 		{"300d310b3009060355040c1e020061", "2.5.4.12=#1e020061"},
 	}
+	// Java 25 decodes a TeletexString as Latin-1 and a BMPString as UTF-16. DN does not, because stored ACLs
+	// contain its names. docs/known-issues.md describes the difference.
+	inJava25 := map[string]string{
+		"300f310d300b06035504031404636166e9":               "CN=café",
+		"3016311430120603550403140b636166e98278f09f79c080": "CN=café\u0082xð\u009fyÀ\u0080",
+		"3011310f300d06035504031e06006100e94e16":           "CN=aé世",
+	}
 	args := []string{"testdata/Names.java"}
 	var want strings.Builder
 	for _, s := range subjects {
@@ -44,10 +52,10 @@ func TestDNIsJavas(t *testing.T) {
 			t.Errorf("%s is %q, want %q", s.der, got, s.name)
 		}
 		args = append(args, s.der)
-		want.WriteString(s.name + "\x00")
+		want.WriteString(cmp.Or(inJava25[s.der], s.name) + "\x00")
 	}
 	t.Run("Java", func(t *testing.T) {
-		got, err := exec.Command(peer.Program(t, "java"), args...).Output()
+		got, err := exec.Command(jvm.Program(t), args...).Output()
 		if err != nil || string(got) != want.String() {
 			t.Errorf("got %q, %v\nwant %q", got, err, want.String())
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/moldau/moldau/internal/testkit/jvm"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
@@ -125,8 +126,8 @@ func TestPostgresWithPsycopg(t *testing.T) {
 func TestPostgresWithJDBC(t *testing.T) {
 	peer.Heavy(t)
 	dir := t.TempDir()
-	succeeds(t, peer.Program(t, "mvn"), "-q", "-B", "dependency:copy", "-Dartifact=org.postgresql:postgresql:42.7.7", "-DoutputDirectory="+dir)
-	succeeds(t, peer.Program(t, "java"), "-cp", filepath.Join(dir, "*"), "testdata/Postgres.java", startPostgres(t).Postgres)
+	succeeds(t, peer.Program(t, "mvn"), "-q", "-B", "dependency:copy", "-Dartifact=org.postgresql:postgresql:42.7.15", "-DoutputDirectory="+dir)
+	succeeds(t, jvm.Program(t), "-cp", filepath.Join(dir, "*"), "testdata/Postgres.java", startPostgres(t).Postgres)
 }
 
 func succeeds(t *testing.T, program string, args ...string) {

@@ -17,7 +17,8 @@ import (
 	"github.com/moldau/moldau/streams/streamstest"
 )
 
-var libs = flag.String("kafka-streams", "", "directory with the jars of testdata/java/pom.xml: run Kafka Streams and save its results in testdata/java/results.txt")
+var libs = flag.String("kafka-streams", "",
+	"directory with the jars of tests/peers/java/streams-test: save the results of Kafka Streams in results.txt")
 
 // likeJava builds the topologies of testdata/java/Topologies.java.
 func likeJava(t *testing.T) *streams.Topology {

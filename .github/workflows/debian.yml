@@ -49,18 +49,13 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          # The last version is the default. OpenSearch and the comparisons with Java need the newer one.
-          java-version: |
-            25
-            17
+          java-version: 25
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Prepare the host
         run: |
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-          mkdir -p /usr/lib/jvm
-          ln -s "$JAVA_HOME_25_X64" /usr/lib/jvm/temurin-25
           apt-get update -q
           apt-get install -qy --no-install-recommends iproute2 rpm
       - name: ${{ inputs.command }}

@@ -26,28 +26,26 @@ var promptDeletion = [...]string{"log.segment.delete.delay.ms=100", "log.initial
 
 // FindKafka returns the server's jars, which Maven fetches once into bin/peers. The error names any
 // missing prerequisite.
-func FindKafka(root string) (Kafka, error) { return find(root, "server", "kafka-4.4.0") }
+func FindKafka(root string) (Kafka, error) { return find(root, "server") }
 
 // FindStreams is like FindKafka for the Kafka Streams library.
-func FindStreams(root string) (Kafka, error) { return find(root, "streams", "kafka-streams-4.3.1") }
+func FindStreams(root string) (Kafka, error) { return find(root, "streams") }
 
 // FindMirrorMaker is like FindKafka for MirrorMaker 2.
-func FindMirrorMaker(root string) (Kafka, error) {
-	return find(root, "connect", "kafka-connect-mirror-4.3.1")
-}
+func FindMirrorMaker(root string) (Kafka, error) { return find(root, "connect") }
 
 // FindTools is like FindKafka for Kafka's command-line tools.
-func FindTools(root string) (Kafka, error) { return find(root, "tools", "kafka-tools-4.3.1") }
+func FindTools(root string) (Kafka, error) { return find(root, "tools") }
 
 // FindFlink is like FindKafka for Flink SQL.
-func FindFlink(root string) (Kafka, error) { return find(root, "flink", "flink-2.2.1") }
+func FindFlink(root string) (Kafka, error) { return find(root, "flink") }
 
-func find(root, pom, name string) (Kafka, error) {
+func find(root, project string) (Kafka, error) {
 	java, err := exec.LookPath("java")
 	if err != nil {
 		return Kafka{}, fmt.Errorf("java is not installed")
 	}
-	dir, err := install.Jars(root, name, pom)
+	dir, err := install.Jars(root, project)
 	return Kafka{java, dir}, err
 }
 

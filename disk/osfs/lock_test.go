@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/disk/osfs"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/testkit/jvm"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
@@ -39,7 +40,7 @@ func javaLock(t *testing.T, name string) (output string, end func()) {
 	if err := os.WriteFile(source, []byte(lockProgram), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(peer.Program(t, "java"), "-Xshare:auto", source, name)
+	cmd := exec.Command(jvm.Program(t), "-Xshare:auto", source, name)
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
 	cmd.Stderr = os.Stderr

@@ -35,7 +35,7 @@ func pins() map[string][]pin {
 		"aiokafka":     {{matrix, "aiokafka=="}},
 
 		"Kafka's command-line tools": {mavenPin("tools", "kafka-tools")},
-		"Kafka Streams":              {mavenPin("streams", "kafka-streams"), mavenPin("streams44", "kafka-streams")},
+		"Kafka Streams":              {mavenPin("streams43", "kafka-streams"), mavenPin("streams", "kafka-streams")},
 		"Kafka Connect":              {mavenPin("connect", "connect-runtime")},
 		"MirrorMaker 2":              {mavenPin("connect", "connect-mirror")},
 		"kcat":                       nil,

@@ -41,7 +41,7 @@ func (p *payments) write(ctx context.Context, client *kgo.Client, n int, commit 
 
 // runTotals runs the application with an empty state directory, and returns a function that kills it.
 func runTotals(t *testing.T, c *cluster) (kill func()) {
-	cmd := kafkajvm.Streams44(t).Command("testdata/Totals.java", c.address, t.TempDir())
+	cmd := kafkajvm.Streams(t).Command("testdata/Totals.java", c.address, t.TempDir())
 	var log bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &log, &log
 	must(t, cmd.Start())

@@ -137,7 +137,7 @@ func (j *javaCounts) await(members, standbys int) kmsg.StreamsGroupDescribeRespo
 // Kafka Streams 4.3 and 4.4 share a streams group and count every record exactly once, while
 // instances and brokers are killed.
 func TestJavaStreamsGroupSurvivesKills(t *testing.T) {
-	jars := []kafkajvm.Jars{kafkajvm.Streams(t), kafkajvm.Streams44(t)}
+	jars := []kafkajvm.Jars{kafkajvm.Streams43(t), kafkajvm.Streams(t)}
 	j := newJavaCounts(t, "group.streams.num.standby.replicas=1")
 	dirs := []string{t.TempDir(), t.TempDir()}
 	kill := []func(){j.start(jars[0], dirs[0], 1), j.start(jars[1], dirs[1], 2)}
@@ -163,7 +163,7 @@ func TestJavaStreamsGroupSurvivesKills(t *testing.T) {
 // A new instance restores its tasks as warm-up tasks before it runs them. The group also stores the
 // topology description and the members' endpoints.
 func TestJavaStreamsGroupWarmsUp(t *testing.T) {
-	jars := kafkajvm.Streams44(t)
+	jars := kafkajvm.Streams(t)
 	j := newJavaCounts(t, "group.streams.acceptable.recovery.lag=10", "group.streams.task.offset.interval.ms=3600000")
 	j.start(jars, t.TempDir(), 1)
 	j.write(5000)

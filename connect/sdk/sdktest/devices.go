@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/jvm"
 	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
@@ -87,7 +88,7 @@ public class Catalog {
 // IcebergCatalog starts an Iceberg REST catalog whose warehouse is "file://" followed by Dir.
 func IcebergCatalog(t *testing.T) *Server {
 	t.Helper()
-	jars, java := filepath.Dir(need(t, "/usr/local/lib/iceberg-catalog/iceberg-core-*.jar")), need(t, "/usr/bin/java", "/usr/local/bin/java")
+	jars, java := filepath.Dir(need(t, "/usr/local/lib/iceberg-catalog/iceberg-core-*.jar")), jvm.Program(t)
 	dir, at := t.TempDir(), ports.Number(t)
 	source := writeFile(t, filepath.Join(dir, "Catalog.java"), catalogSource)
 	return serve(t, at, dir, func() *exec.Cmd {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/jvm"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
@@ -185,7 +186,7 @@ func OpenSearch(t *testing.T) *Server {
 		t.Fatal(err)
 	}
 	archive := need(t, home+"/.m2/repository/org/opensearch/distribution/integ-test-zip/opensearch/*/opensearch-*.zip")
-	java := need(t, "/usr/lib/jvm/temurin-2*/bin/java", "/usr/lib/jvm/*/bin/java")
+	java := jvm.Program(t)
 	dir, at, inner := sharedDir(t), ports.Number(t), ports.Number(t)
 	run(t, exec.Command("unzip", "-q", archive, "*/lib/*.jar", "*/agent/*bootstrap*.jar", "*/config/*", "*/modules/transport-netty4/*", "-x", "*/lib/tools/*", "-d", dir))
 	root, err := filepath.Glob(dir + "/opensearch-*")

@@ -24,7 +24,7 @@ func TestDecimalMatchesJava(t *testing.T) {
 		calls = append(calls, jvm.Call{"plain", text}, jvm.Call{"unscaled", text},
 			jvm.Call{"rescale", text, fmt.Sprint(r.IntN(12) - 3), r.Word("DOWN HALF_UP UNNECESSARY")})
 	}
-	jvm.Compare(t, jvm.Current(), calls, func(c jvm.Call) string {
+	jvm.Compare(t, calls, func(c jvm.Call) string {
 		d, err := ParseDecimal(c[1])
 		switch {
 		case err != nil:

@@ -22,7 +22,7 @@ func TestMatchesJava(t *testing.T) {
 		text := r.Word("  - +") + r.Word("P P p ") + part("D d D Y") + r.Word("T T t ") + part("H h") + part("M m H") + part("S s ſ")
 		calls = append(calls, jvm.Call{"duration", text})
 	}
-	jvm.Compare(t, jvm.Current(), calls, func(c jvm.Call) string {
+	jvm.Compare(t, calls, func(c jvm.Call) string {
 		d, err := Parse(c[1])
 		return jvm.Result(int64(d), err)
 	})

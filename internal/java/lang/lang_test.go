@@ -1,8 +1,10 @@
 package lang
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/jvm"
@@ -47,7 +49,7 @@ func TestMatchesJava(t *testing.T) {
 		}
 		calls = append(calls, jvm.Call{"hash", r.Text("az-_0é年\uffff😀", 20)})
 	}
-	jvm.Compare(t, jvm.Current(), calls, func(c jvm.Call) string {
+	jvm.Compare(t, calls, func(c jvm.Call) string {
 		f, err := ParseDouble(c[1])
 		switch c[0] {
 		case "double":
@@ -59,17 +61,24 @@ func TestMatchesJava(t *testing.T) {
 	})
 }
 
-// TestMatchesJava17 omits very large and very small numbers, for some of which Java 17 prints
-// superfluous digits.
+// TestMatchesJava17 compares with the digest of the lines that Java 17 printed for the same numbers. It
+// omits very large and very small numbers, for some of which Java 17 prints superfluous digits.
 func TestMatchesJava17(t *testing.T) {
-	r := jvm.NewRandom(t)
-	var calls []jvm.Call
+	const want = "b7b13af2ba6f88003d2227a03020ce897ca317ee8e5afafdacc2e0af1b0e6094"
+	r := rand.New(rand.NewPCG(1, 0))
+	var lines []byte
 	for range 5000 {
-		calls = append(calls, jvm.Call{"double", fmt.Sprint(int64(r.Uint64()) >> r.IntN(20))},
-			jvm.Call{"double", fmt.Sprintf("%de-%d", r.IntN(1e9), r.IntN(14))})
+		integer := fmt.Sprint(int64(r.Uint64()) >> r.IntN(20))
+		fraction := fmt.Sprintf("%de-%d", r.IntN(1e9), r.IntN(14))
+		for _, text := range []string{integer, fraction} {
+			f, err := ParseDouble(text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			lines = append(AppendDouble17(lines, f), '\n')
+		}
 	}
-	jvm.Compare(t, jvm.Versions{Min: 17, Max: 18}, calls, func(c jvm.Call) string {
-		f, err := ParseDouble(c[1])
-		return jvm.Result(string(AppendDouble17(nil, f)), err)
-	})
+	if got := fmt.Sprintf("%x", sha256.Sum256(lines)); got != want {
+		t.Errorf("the text has the digest %s, but that of Java 17 is %s", got, want)
+	}
 }

@@ -80,7 +80,7 @@ func TestMatchesJava(t *testing.T) {
 				jvm.Call{"matches", pattern, g.Text("aabbcA1_-.", 3) + g.Word("a b")})
 		}
 	}
-	jvm.Compare(t, jvm.Current(), calls, func(c jvm.Call) string {
+	jvm.Compare(t, calls, func(c jvm.Call) string {
 		compile := Compile
 		if c[0] == "matches" {
 			compile = CompileWhole

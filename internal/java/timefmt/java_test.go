@@ -69,7 +69,7 @@ func TestFormatMatchesJava(t *testing.T) {
 	}
 	// Java rejects these fields, which released queries may contain.
 	tolerated := regexp.MustCompile(`(^|[^V])V($|[^V])|cc|OO|ppH`)
-	jvm.Check(t, jvm.Current(), calls, func(c jvm.Call, want string) (string, bool) {
+	jvm.Check(t, calls, func(c jvm.Call, want string) (string, bool) {
 		got := evaluate(c)
 		return got, got == want || want == jvm.Rejected && c[0] == "format" && tolerated.MatchString(c[1])
 	})
@@ -134,5 +134,5 @@ func TestParseMatchesJava(t *testing.T) {
 				jvm.Call{"parse", pattern, "UTC", "2024 15 12 " + text})
 		}
 	}
-	jvm.Compare(t, jvm.Current(), calls, evaluate)
+	jvm.Compare(t, calls, evaluate)
 }

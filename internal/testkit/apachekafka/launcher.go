@@ -19,7 +19,11 @@ type Launcher struct {
 
 // Command returns a command that runs a main class. It logs warnings and errors unless Flags sets another level.
 func (l Launcher) Command(class string, args ...string) *exec.Cmd {
-	common := []string{"-Dlog4j2.level=WARN", "-cp", l.Jars + "/*"}
+	common := []string{
+		"-Dlog4j2.level=WARN", "-cp", l.Jars + "/*",
+		// Without these, the JVM adds warnings about the codecs and Scala to the program's output.
+		"--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
+	}
 	cmd := exec.Command("java", slices.Concat(common, l.Flags, []string{class}, args)...)
 	cmd.Dir = l.Dir
 	return cmd

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/jvm"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
@@ -33,7 +34,8 @@ func Start(t *testing.T, catalogURL string) *Engine {
 	}
 	path := filepath.Join(t.TempDir(), "Engine.java")
 	check(t, os.WriteFile(path, source, 0o600))
-	java := exec.CommandContext(t.Context(), peer.Program(t, "java"), "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8", "-cp", jars+"*", path, catalogURL)
+	java := exec.CommandContext(t.Context(), jvm.Program(t), "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
+		"-Dstdout.encoding=UTF-8", "-cp", jars+"*", path, catalogURL)
 	java.Stderr = os.Stderr
 	in, err := java.StdinPipe()
 	check(t, err)

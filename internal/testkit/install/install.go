@@ -10,12 +10,17 @@ import (
 	"syscall"
 )
 
-// Jars returns a directory with the dependencies of the Maven project tests/peers/java/PROJECT. The name
-// must change with those dependencies.
-func Jars(root, name, project string) (string, error) {
-	pom := filepath.Join(root, "tests", "peers", "java", project, "pom.xml")
-	return once(root, name, "", func(dir string) error {
-		return run("mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies", "-DoutputDirectory="+dir)
+// Jars returns a directory with the dependencies of the Maven project tests/peers/java/PROJECT.
+func Jars(root, project string) (string, error) {
+	projects := filepath.Join(root, "tests", "peers", "java")
+	pom := filepath.Join(projects, project, "pom.xml")
+	own, ownErr := os.ReadFile(pom)
+	parent, parentErr := os.ReadFile(filepath.Join(projects, "pom.xml"))
+	if err := errors.Join(ownErr, parentErr); err != nil {
+		return "", err
+	}
+	return once(root, "java-"+project, string(own)+string(parent), func(dir string) error {
+		return run("mvn", "-q", "-B", "-f", pom, "validate", "dependency:copy-dependencies", "-DoutputDirectory="+dir)
 	})
 }
 

@@ -1,14 +1,6 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.*;
-import java.math.*;
-import java.net.URLDecoder;
-import java.text.SimpleDateFormat;
-import java.time.*;
-import java.time.format.*;
-import java.time.temporal.*;
-import java.util.*;
-import java.util.regex.*;
+import module java.base;
 
 /** Reads one URL-encoded call per line. A NUL separates the arguments, and ends each result. */
 public class Oracle {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"net/url"
 	"os"
@@ -15,8 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 //go:embed Oracle.java
@@ -25,31 +22,24 @@ var oracle []byte
 // Rejected is the result of an operation that throws an exception.
 const Rejected = "<rejected>"
 
-// Versions is a range of Java's major versions.
-type Versions struct{ Min, Max int }
-
-// Current returns the versions whose behavior Moldau follows. Java 19 changed Double.toString, the
-// pattern letter F, and \b in regular expressions.
-func Current() Versions { return Versions{21, math.MaxInt} }
-
 // Call is the name of an operation, followed by its arguments.
 type Call []string
 
 // Compare reports the calls for which ours and Java return different results.
-func Compare(t testing.TB, v Versions, calls []Call, ours func(Call) string) {
+func Compare(t testing.TB, calls []Call, ours func(Call) string) {
 	t.Helper()
-	Check(t, v, calls, func(c Call, want string) (string, bool) {
+	Check(t, calls, func(c Call, want string) (string, bool) {
 		got := ours(c)
 		return got, got == want
 	})
 }
 
 // Check is like Compare, but the caller decides whether its result agrees with Java's.
-func Check(t testing.TB, v Versions, calls []Call, ours func(c Call, want string) (got string, ok bool)) {
+func Check(t testing.TB, calls []Call, ours func(c Call, want string) (got string, ok bool)) {
 	t.Helper()
 	const reportedMax = 40
 	var differences []string
-	for i, want := range run(t, v, calls) {
+	for i, want := range run(t, calls) {
 		if got, ok := ours(calls[i], want); !ok {
 			differences = append(differences, fmt.Sprintf("%q: got %q, Java %q", calls[i], got, want))
 		}
@@ -70,7 +60,7 @@ func Result(value any, err error) string {
 	return fmt.Sprint(value)
 }
 
-func run(t testing.TB, v Versions, calls []Call) []string {
+func run(t testing.TB, calls []Call) []string {
 	t.Helper()
 	source := filepath.Join(t.TempDir(), "Oracle.java")
 	if err := os.WriteFile(source, oracle, 0o644); err != nil {
@@ -80,7 +70,7 @@ func run(t testing.TB, v Versions, calls []Call) []string {
 	for _, call := range calls {
 		fmt.Fprintln(&input, url.QueryEscape(strings.Join(call, "\x00")))
 	}
-	cmd := exec.CommandContext(t.Context(), find(t, v), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", source)
+	cmd := exec.CommandContext(t.Context(), Program(t), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", source)
 	cmd.Stdin, cmd.Stderr = &input, &stderr
 	out, err := cmd.Output()
 	results := strings.Split(string(out), "\x00")
@@ -88,22 +78,6 @@ func run(t testing.TB, v Versions, calls []Call) []string {
 		t.Fatalf("Java returned %d of %d results: %v\n%s", len(results)-1, len(calls), err, &stderr)
 	}
 	return results[:len(calls)]
-}
-
-// find returns the java program of a JDK in JAVA_HOME or /usr/lib/jvm, or skips the test.
-func find(t testing.TB, v Versions) string {
-	t.Helper()
-	homes, _ := filepath.Glob("/usr/lib/jvm/*") // the pattern is valid
-	for _, home := range append([]string{os.Getenv("JAVA_HOME")}, homes...) {
-		release, _ := os.ReadFile(filepath.Join(home, "release")) // other directories have no version
-		_, version, _ := strings.Cut(string(release), `JAVA_VERSION="`)
-		var major int
-		if _, err := fmt.Sscanf(version, "%d", &major); err == nil && v.Min <= major && major <= v.Max {
-			return filepath.Join(home, "bin", "java")
-		}
-	}
-	peer.Skip(t, fmt.Sprint("JDK ", v.Min), "not found in JAVA_HOME or /usr/lib/jvm")
-	return ""
 }
 
 // Random generates input.

@@ -1,9 +1,8 @@
 import java.util.function.Consumer;
 import org.springframework.boot.SpringApplication;
-import org.springframework.boot.actuate.health.CompositeHealth;
-import org.springframework.boot.actuate.health.HealthComponent;
-import org.springframework.boot.actuate.health.HealthEndpoint;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.health.actuate.endpoint.CompositeHealthDescriptor;
+import org.springframework.boot.health.actuate.endpoint.HealthEndpoint;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 
@@ -24,8 +23,8 @@ public class SpringHealth {
                 "--spring.cloud.function.definition=orders",
                 "--spring.jmx.enabled=true",
                 "--logging.level.root=WARN")) {
-            CompositeHealth binders = (CompositeHealth) context.getBean(HealthEndpoint.class).healthForPath("binders");
-            HealthComponent kafka = binders.getComponents().get("kafka");
+            var binders = (CompositeHealthDescriptor) context.getBean(HealthEndpoint.class).healthForPath("binders");
+            var kafka = binders.getComponents().get("kafka");
             System.out.println("status=" + kafka.getStatus() + " " + kafka);
         }
     }

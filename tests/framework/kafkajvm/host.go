@@ -30,7 +30,7 @@ type host struct {
 // toolsHost is the JVM that all tests of a package share. Starting a JVM takes longer than running
 // most tools.
 var toolsHost = sync.OnceValue(func() *host {
-	dir, err := fetchTools()
+	dir, err := fetch("tools")
 	if err != nil {
 		return &host{err: err}
 	}

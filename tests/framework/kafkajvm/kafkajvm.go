@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/testkit/apachekafka"
 	"github.com/moldau/moldau/internal/testkit/install"
+	"github.com/moldau/moldau/internal/testkit/jvm"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
@@ -21,70 +22,98 @@ type Jars struct {
 	host func() *host // returns the shared JVM; if nil, each main class gets its own JVM
 }
 
-// Tools fetches the jars of Kafka's tools (4.3.1), or skips the test if Java or Maven is missing.
+// Tools fetches the jars of Kafka's tools, or skips the test if Java or Maven is missing.
 func Tools(t testing.TB) Jars {
 	t.Helper()
-	jars := get(t, fetchTools)
+	jars := get(t, "tools")
 	jars.host = toolsHost
 	return jars
 }
 
-// Server fetches the jars of Kafka's server (4.4.0), or skips the test.
+// Server fetches the jars of Kafka's server, or skips the test.
 func Server(t testing.TB) Jars {
 	t.Helper()
-	return get(t, fetchServer)
+	return get(t, "server")
 }
 
-// Server39 fetches the jars of the last Kafka 3 server (3.9.1), or skips the test.
+// Server39 fetches the jars of the last Kafka 3 server, or skips the test.
 func Server39(t testing.TB) Jars {
 	t.Helper()
-	return get(t, fetchServer39)
+	return get(t, "server39")
 }
 
-var fetchServer39 = sync.OnceValues(func() (string, error) { return fetch("server39", "kafka-3.9.1") })
-
-// Streams fetches the jars of Kafka Streams (4.3.1), or skips the test.
+// Streams fetches the jars of Kafka Streams, or skips the test.
 func Streams(t testing.TB) Jars {
 	t.Helper()
-	return get(t, fetchStreams)
+	return get(t, "streams")
 }
 
-// Connect fetches the jars of Kafka Connect and MirrorMaker 2 (4.3.1), or skips the test.
+// Streams43 fetches the jars of Kafka Streams 4.3, or skips the test.
+func Streams43(t testing.TB) Jars {
+	t.Helper()
+	return get(t, "streams43")
+}
+
+// StreamsTest fetches the jars of Kafka Streams with its TopologyTestDriver, or skips the test.
+func StreamsTest(t testing.TB) Jars {
+	t.Helper()
+	return get(t, "streams-test")
+}
+
+// Connect fetches the jars of Kafka Connect and MirrorMaker 2, or skips the test.
 func Connect(t testing.TB) Jars {
 	t.Helper()
-	return get(t, fetchConnect)
+	return get(t, "connect")
 }
 
-// Avro fetches the jars of Apache Avro (1.12.1), or skips the test.
+// Avro fetches the jars of Apache Avro, or skips the test.
 func Avro(t testing.TB) Jars {
 	t.Helper()
-	return get(t, fetchAvro)
+	return get(t, "avro")
 }
 
-// Protobuf fetches the jars of Google's Protobuf library (3.25.5), or skips the test.
+// Protobuf fetches the jars of Google's Protobuf library, or skips the test.
 func Protobuf(t testing.TB) Jars {
 	t.Helper()
-	return get(t, fetchProto)
+	return get(t, "protobuf")
 }
 
-// Clients fetches the jars of Kafka's Java client (4.4.0), or skips the test. They are small, so unlike
+// Micronaut fetches the jars of Micronaut's Kafka module, or skips the test.
+func Micronaut(t testing.TB) Jars {
+	t.Helper()
+	return get(t, "micronaut")
+}
+
+// Quarkus fetches the jars of Quarkus's Kafka extension, or skips the test.
+func Quarkus(t testing.TB) Jars {
+	t.Helper()
+	return get(t, "quarkus")
+}
+
+// Spring fetches the jars of Spring Boot and of Spring Cloud Stream's Kafka binder, or skips the test.
+func Spring(t testing.TB) Jars {
+	t.Helper()
+	return get(t, "spring")
+}
+
+// Clients fetches the jars of Kafka's Java client, or skips the test. They are small, so unlike
 // the other jars they do not make the test heavy.
 func Clients(t testing.TB) Jars {
 	t.Helper()
-	return getLight(t, func() (string, error) { return fetch("clients", "kafka-clients-4.4.0") })
+	return getLight(t, "clients")
 }
 
-func get(t testing.TB, fetch func() (string, error)) Jars {
+func get(t testing.TB, project string) Jars {
 	t.Helper()
 	peer.Heavy(t)
-	return getLight(t, fetch)
+	return getLight(t, project)
 }
 
-func getLight(t testing.TB, fetch func() (string, error)) Jars {
+func getLight(t testing.TB, project string) Jars {
 	t.Helper()
-	peer.Program(t, "java")
+	jvm.Program(t)
 	peer.Program(t, "mvn")
-	dir, err := fetch()
+	dir, err := fetch(project)
 	if err != nil {
 		peer.Skip(t, "kafka", err.Error())
 	}
@@ -96,22 +125,19 @@ func jarsIn(dir string) Jars {
 	return Jars{Launcher: apachekafka.Launcher{Jars: dir, Flags: []string{"-Xmx512m", "-XX:TieredStopAtLevel=1"}}}
 }
 
-var (
-	fetchTools   = sync.OnceValues(func() (string, error) { return fetch("tools", "kafka-tools-shell-4.3.1") })
-	fetchServer  = sync.OnceValues(func() (string, error) { return fetch("server", "kafka-4.4.0") })
-	fetchStreams = sync.OnceValues(func() (string, error) { return fetch("streams", "kafka-streams-4.3.1") })
-	fetchConnect = sync.OnceValues(func() (string, error) { return fetch("connect", "kafka-connect-mirror-4.3.1") })
-	fetchAvro    = sync.OnceValues(func() (string, error) { return fetch("avro", "avro-1.12.1") })
-	fetchProto   = sync.OnceValues(func() (string, error) { return fetch("protobuf", "protobuf-3.25.5") })
-)
+// fetches maps each project to its only download, so that the tests of a package do not repeat one that fails.
+var fetches sync.Map
 
-// fetch copies the dependencies of a POM to a directory below bin/peers.
-func fetch(pom, name string) (string, error) {
-	root, err := node.Root()
-	if err != nil {
-		return "", err
-	}
-	return install.Jars(root, name, pom)
+// fetch copies the dependencies of a Maven project to a directory below bin/peers.
+func fetch(project string) (string, error) {
+	download, _ := fetches.LoadOrStore(project, sync.OnceValues(func() (string, error) {
+		root, err := node.Root()
+		if err != nil {
+			return "", err
+		}
+		return install.Jars(root, project)
+	}))
+	return download.(func() (string, error))()
 }
 
 // Run runs the main class to completion and returns its standard output.

@@ -1,11 +1,6 @@
 package kafkajvm
 
-import (
-	"sync"
-	"testing"
-)
-
-var fetchTiered = sync.OnceValues(func() (string, error) { return fetch("tiered", "kafka-storage-test-fixtures-4.4.0") })
+import "testing"
 
 // TieredStorage returns the properties for Kafka that enable tiered storage in a temporary
 // directory, with the plugin LocalTieredStorage.
@@ -13,7 +8,7 @@ func TieredStorage(t testing.TB) []string {
 	t.Helper()
 	return []string{
 		"remote.log.storage.system.enable=true",
-		"remote.log.storage.manager.class.path=" + get(t, fetchTiered).Jars + "/*",
+		"remote.log.storage.manager.class.path=" + get(t, "tiered").Jars + "/*",
 		"remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
 		"remote.log.metadata.manager.listener.name=PLAINTEXT",
 		"remote.log.manager.task.interval.ms=200",

@@ -2,20 +2,22 @@
 <!-- Apache Avro, which Confluent Schema Registry uses for its compatibility checks. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>io.github.moldau</groupId>
+  <parent>
+    <groupId>io.github.moldau</groupId>
+    <artifactId>peers</artifactId>
+    <version>1</version>
+  </parent>
   <artifactId>avro-peers</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>org.apache.avro</groupId>
       <artifactId>avro</artifactId>
-      <version>1.12.1</version>
+      <version>1.12.2</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-nop</artifactId>
-      <version>2.0.13</version>
     </dependency>
   </dependencies>
 </project>

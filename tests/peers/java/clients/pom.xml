@@ -2,9 +2,12 @@
 <!-- Apache Kafka's Java client, for the client matrix. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>io.github.moldau</groupId>
+  <parent>
+    <groupId>io.github.moldau</groupId>
+    <artifactId>peers</artifactId>
+    <version>1</version>
+  </parent>
   <artifactId>kafka-clients-peers</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
@@ -15,7 +18,6 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-nop</artifactId>
-      <version>1.7.36</version>
     </dependency>
   </dependencies>
 </project>

@@ -2,9 +2,12 @@
 <!-- Micronaut's Kafka health check. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>io.github.moldau</groupId>
+  <parent>
+    <groupId>io.github.moldau</groupId>
+    <artifactId>peers</artifactId>
+    <version>1</version>
+  </parent>
   <artifactId>micronaut-peers</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencyManagement>
     <dependencies>

@@ -2,20 +2,22 @@
 <!-- The jars of Kafka Streams. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>io.github.moldau</groupId>
+  <parent>
+    <groupId>io.github.moldau</groupId>
+    <artifactId>peers</artifactId>
+    <version>1</version>
+  </parent>
   <artifactId>kafka-streams-peers</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-streams</artifactId>
-      <version>4.3.1</version>
+      <version>4.4.0</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
     </dependency>
   </dependencies>
 </project>

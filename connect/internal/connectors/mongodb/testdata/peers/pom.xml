@@ -1,9 +1,13 @@
 <!-- The two connectors need different versions of the Java driver, so each has a profile. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>moldau</groupId>
+  <parent>
+    <groupId>io.github.moldau</groupId>
+    <artifactId>peers</artifactId>
+    <version>1</version>
+    <relativePath>../../../../../../tests/peers/java/pom.xml</relativePath>
+  </parent>
   <artifactId>mongodb-events</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency><groupId>io.debezium</groupId><artifactId>debezium-embedded</artifactId><version>3.3.0.Final</version></dependency>
   </dependencies>

@@ -9,7 +9,7 @@ cd "$(dirname "$0")"
 uri=$1 work=$(mktemp -d) node=
 trap 'kill $node 2>/dev/null || true; wait || true; rm -rf "$work"' EXIT
 if [[ -z ${CLASSPATH:-} ]]; then
-	mvn -q -B -P "${3:-debezium}" dependency:build-classpath -Dmdep.outputFile="$work/classpath"
+	mvn -q -B -P "${3:-debezium}" validate dependency:build-classpath -Dmdep.outputFile="$work/classpath"
 	CLASSPATH=$(<"$work/classpath")
 fi
 export CLASSPATH

@@ -7,7 +7,7 @@ flavor=$1 port=$2 work=$(mktemp -d) children=
 trap 'kill $children 2>/dev/null || true; wait || true; rm -rf "$work"' EXIT
 if [[ -z ${LIBS:-} ]]; then
 	LIBS=$work/libs
-	mvn -q -B dependency:copy-dependencies -DoutputDirectory="$LIBS"
+	mvn -q -B validate dependency:copy-dependencies -DoutputDirectory="$LIBS"
 fi
 class=io.debezium.connector.mysql.MySqlConnector
 [[ $flavor == mysql ]] || class=io.debezium.connector.mariadb.MariaDbConnector

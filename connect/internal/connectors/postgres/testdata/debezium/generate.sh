@@ -8,7 +8,7 @@ bin=$(dirname "$(ls /usr/lib/postgresql/*/bin/initdb | tail -1)")
 scenario=${1:-.}
 port=${PORT:-15499}
 work=$(mktemp -d)
-mvn -q -B dependency:copy-dependencies -DoutputDirectory="$work/libs"
+mvn -q -B validate dependency:copy-dependencies -DoutputDirectory="$work/libs"
 mkdir "$work/data"; chmod 755 "$work"; chown postgres "$work/data"
 as() { setpriv --reuid=postgres --regid=postgres --clear-groups "$@"; }
 as "$bin/initdb" -D "$work/data" -U postgres -A trust --no-sync -E UTF8 --locale=C.UTF-8 >/dev/null

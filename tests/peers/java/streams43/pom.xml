@@ -1,21 +1,23 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The jars of the first Kafka Streams release that reports task offsets and topology descriptions. -->
+<!-- The jars of the last Kafka Streams release that reports no task offsets or topology descriptions. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>io.github.moldau</groupId>
-  <artifactId>kafka-streams44-peers</artifactId>
-  <version>1</version>
+  <parent>
+    <groupId>io.github.moldau</groupId>
+    <artifactId>peers</artifactId>
+    <version>1</version>
+  </parent>
+  <artifactId>kafka-streams43-peers</artifactId>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-streams</artifactId>
-      <version>4.4.0</version>
+      <version>4.3.2</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
     </dependency>
   </dependencies>
 </project>
