@@ -35,7 +35,7 @@ func TestDNIsJavas(t *testing.T) {
 		{"300d310b3009060355040c1e020061", "2.5.4.12=#1e020061"},
 	}
 	// Java 25 decodes a TeletexString as Latin-1 and a BMPString as UTF-16. DN does not, because stored ACLs
-	// contain its names. docs/known-issues.md describes the difference.
+	// contain its names. KI-493 in docs/known-issues.md describes the difference.
 	inJava25 := map[string]string{
 		"300f310d300b06035504031404636166e9":               "CN=café",
 		"3016311430120603550403140b636166e98278f09f79c080": "CN=café\u0082xð\u009fyÀ\u0080",

@@ -126,7 +126,8 @@ func TestPostgresWithPsycopg(t *testing.T) {
 func TestPostgresWithJDBC(t *testing.T) {
 	peer.Heavy(t)
 	dir := t.TempDir()
-	succeeds(t, peer.Program(t, "mvn"), "-q", "-B", "dependency:copy", "-Dartifact=org.postgresql:postgresql:42.7.15", "-DoutputDirectory="+dir)
+	succeeds(t, peer.Program(t, "mvn"), "-q", "-B", "dependency:copy",
+		"-Dartifact=org.postgresql:postgresql:42.7.15", "-DoutputDirectory="+dir)
 	succeeds(t, jvm.Program(t), "-cp", filepath.Join(dir, "*"), "testdata/Postgres.java", startPostgres(t).Postgres)
 }
 

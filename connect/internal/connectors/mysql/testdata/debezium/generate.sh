@@ -8,7 +8,8 @@ scenario=$3
 script() { sed "s/^-- $flavor: //" "$scenario/$1" | sql shop >/dev/null; }
 script before.sql
 cat "$scenario/connector.properties" >>"$work/c.properties"
-java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dstdout.encoding=UTF-8 -cp "$LIBS/*" Engine.java "$work/c.properties" >"$work/events" 2>"$work/errors" &
+java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dstdout.encoding=UTF-8 -cp "$LIBS/*" \
+	Engine.java "$work/c.properties" >"$work/events" 2>"$work/errors" &
 children=$!
 # await waits for an event that contains a text.
 await() {
