@@ -32,7 +32,7 @@ func install(t *testing.T, packages ...string) (dir string) {
 // page is small, and that a record can be opened with the keyboard alone.
 func TestAccessibility(t *testing.T) {
 	peer.Heavy(t)
-	axe, err := os.ReadFile(filepath.Join(install(t, "axe-core@4.14.1"), "axe-core", "axe.min.js"))
+	axe, err := os.ReadFile(filepath.Join(install(t, "axe-core@4.14.2"), "axe-core", "axe.min.js"))
 	if err != nil {
 		t.Fatal(err)
 	}

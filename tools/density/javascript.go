@@ -31,7 +31,7 @@ func (c checker) checkJavaScript(files []string) ([]finding, error) {
 		}
 	}
 	if err := json.Unmarshal(out, &results); err != nil {
-		return nil, fmt.Errorf("run ESLint, which needs Node.js 20 and npm: %w", errors.Join(runErr, err))
+		return nil, fmt.Errorf("run ESLint, which needs Node.js 26 and npm: %w", errors.Join(runErr, err))
 	}
 	// ESLint prints absolute paths without symbolic links, as git does.
 	root, err := c.git("rev-parse", "--show-toplevel")

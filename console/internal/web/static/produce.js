@@ -57,7 +57,8 @@ function offerSample(c, editor, subject, preselected) {
   let offered = '', latest = 0;
   const update = async () => {
     const id = ++latest, name = subject.value.trim();
-    let sample = '', text = '';
+    let sample = '';
+    let text;
     try {
       if (name) sample = indent(/** @type {{sample: string}} */ (await c.get('/schema/sample' + query({ subject: name }))).sample);
       text = sample && `This is a sample of the schema ${name}. Replace its values.`;
