@@ -118,7 +118,8 @@ func TestPostgresWithPsycopg(t *testing.T) {
 	dir := t.TempDir()
 	python := filepath.Join(dir, "bin", "python")
 	succeeds(t, peer.Program(t, "python3"), "-m", "venv", dir)
-	succeeds(t, python, "-m", "pip", "install", "-q", "psycopg[binary]>=3.2,<4", "psycopg2-binary>=2.9,<3", "sqlalchemy>=2,<3", "pandas>=2.2")
+	succeeds(t, python, "-m", "pip", "install", "-q", "--only-binary", ":all:",
+		"psycopg[binary]>=3.3,<4", "psycopg2-binary>=2.9,<3", "sqlalchemy>=2.1,<3", "pandas>=3.1")
 	succeeds(t, python, "testdata/postgres.py", startPostgres(t).postgresURL("ann", ""))
 }
 

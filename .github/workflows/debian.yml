@@ -45,7 +45,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
@@ -56,6 +56,13 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      # The builds of actions/setup-python need a newer C library than the container has.
+      - name: Install Python
+        run: |
+          micromamba create -y -q -p /opt/python --override-channels -c conda-forge "python=$(cat .python-version)"
+          mkdir /opt/python/path
+          ln -s ../bin/python3 /opt/python/path/python3
+          echo /opt/python/path >>"$GITHUB_PATH"
       - name: Prepare the host
         run: |
           git config --system --add safe.directory "$GITHUB_WORKSPACE"

@@ -7,5 +7,5 @@ import (
 // FindLibrdkafka returns a Python interpreter with confluent-kafka, which pip installs once into
 // bin/peers.
 func FindLibrdkafka(root string) (string, error) {
-	return install.Python(root, "python", "confluent-kafka==2.16.0")
+	return install.Python(root, "python", "confluent-kafka==2.16.2")
 }

@@ -13,7 +13,7 @@ import (
 
 // python returns an interpreter that has Cruise Control's client. It installs the client once.
 func python(t *testing.T) string {
-	return framework.Python(t, "cruise-control-client", "cruise-control-client==1.1.3", "PyYAML==6.0.2")
+	return framework.Python(t, "cruise-control-client", "cruise-control-client==1.1.3", "PyYAML==6.0.5")
 }
 
 func drive(t *testing.T, python, url, part string) {

@@ -12,17 +12,18 @@ import (
 // Python returns the path of an interpreter with confluent-kafka, or skips the test.
 func Python(t testing.TB) string {
 	t.Helper()
-	return framework.Python(t, "python", "confluent-kafka==2.16.0")
+	return framework.Python(t, "python", "confluent-kafka==2.16.2")
 }
 
 // Registry is like Python, but also installs the dependencies of the serializers.
 func Registry(t testing.TB) string {
 	t.Helper()
-	return framework.Python(t, "python-registry", "confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.0", "grpcio-tools")
+	return framework.Python(t, "python-registry",
+		"confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2", "grpcio-tools")
 }
 
 // KSQL is like Python, but installs two community clients for ksqlDB.
 func KSQL(t testing.TB) string {
 	t.Helper()
-	return framework.Python(t, "python-ksql", "ksqldb==1.0.1", "ksql-python-ng==0.29.0.1", "httpx[http2]<0.28")
+	return framework.Python(t, "python-ksql", "ksqldb==1.0.1", "ksql-python-ng==0.29.0.1", "httpx[http2]")
 }

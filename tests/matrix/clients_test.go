@@ -82,7 +82,7 @@ func javaDriver(t *testing.T) func() *exec.Cmd {
 func purePython(t testing.TB) string {
 	t.Helper()
 	return framework.Python(t, "python-clients", "kafka-python==3.0.13", "aiokafka==0.15.0",
-		"cramjam==2.15.1", "crc32c==2.9.post0", "lz4==4.4.5", "python-snappy==0.7.3", "zstandard==0.26.0")
+		"cramjam==2.16.0", "crc32c==2.9.post0", "lz4==4.4.5", "python-snappy==0.7.3", "zstandard==0.26.0")
 }
 
 func pythonDriver(interpreter func(testing.TB) string, script string) func(*testing.T) func() *exec.Cmd {

@@ -4,7 +4,7 @@ import base64
 import json
 import math
 from collections.abc import Mapping
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 
@@ -15,7 +15,7 @@ _DATE = "org.apache.kafka.connect.data.Date"
 _TIME = "org.apache.kafka.connect.data.Time"
 _TIMESTAMP = "org.apache.kafka.connect.data.Timestamp"
 _DIGITS_MAX = 200_000
-_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 
 
@@ -88,7 +88,7 @@ def _encode(value: Any, schema: Schema | None) -> Any:
     if name == _DATE and type(value) is date:
         return (value - _EPOCH.date()).days
     if name == _TIME and isinstance(value, time):
-        return (datetime.combine(_EPOCH.date(), value, timezone.utc) - _EPOCH) // _MILLISECOND
+        return (datetime.combine(_EPOCH.date(), value, UTC) - _EPOCH) // _MILLISECOND
     return value
 
 

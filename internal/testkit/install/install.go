@@ -31,7 +31,8 @@ func Python(root, name string, packages ...string) (string, error) {
 		if err := run("python3", "-m", "venv", dir); err != nil {
 			return err
 		}
-		return run(filepath.Join(dir, python), append([]string{"-m", "pip", "install", "-q", "--no-compile"}, packages...)...)
+		args := []string{"-m", "pip", "install", "-q", "--no-compile", "--only-binary", ":all:"}
+		return run(filepath.Join(dir, python), append(args, packages...)...)
 	})
 	return filepath.Join(dir, python), err
 }

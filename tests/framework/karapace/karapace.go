@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework"
 )
 
 // Source is a temporary copy of Karapace's source, with fixtures that start Moldau instead of Karapace.
@@ -31,7 +32,7 @@ func Prepare(t *testing.T) *Source {
 		t.Fatal(err)
 	}
 	testdata := filepath.Join(root, "tests", "framework", "karapace", "testdata")
-	s := &Source{Dir: t.TempDir(), python: python(t, root, filepath.Join(testdata, "requirements.txt"))}
+	s := &Source{Dir: t.TempDir(), python: python(t, filepath.Join(testdata, "requirements.txt"))}
 	for _, dir := range []string{"src", "tests"} {
 		if err := os.CopyFS(filepath.Join(s.Dir, dir), os.DirFS(filepath.Join(original, dir))); err != nil {
 			t.Fatal(err)
@@ -84,23 +85,12 @@ func (s *Source) Test(t *testing.T, brokers, exclusions string, tests ...string)
 	}
 }
 
-// python returns an interpreter below bin/peers with Karapace's dependencies. Karapace requires Python 3.12 or later.
-func python(t *testing.T, root, requirements string) string {
+// python returns an interpreter with Karapace's dependencies.
+func python(t *testing.T, requirements string) string {
 	t.Helper()
-	venv := filepath.Join(root, "bin", "peers", "karapace-python")
-	program := filepath.Join(venv, "bin", "python")
-	if _, err := os.Stat(program); err != nil {
-		for _, name := range []string{"/usr/local/lib/python-3.12/bin/python3.12", "python3.12", "python3.13", "python3.14"} {
-			if err = exec.Command(name, "-m", "venv", venv).Run(); err == nil {
-				break
-			}
-		}
-		if err != nil {
-			peer.Skip(t, "Python 3.12", err.Error())
-		}
+	packages, err := os.ReadFile(requirements)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if out, err := exec.Command(program, "-m", "pip", "install", "-q", "-r", requirements).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return program
+	return framework.Python(t, "karapace-python", strings.Fields(string(packages))...)
 }
