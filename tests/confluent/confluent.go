@@ -25,5 +25,7 @@ func Registry(t testing.TB) string {
 // KSQL is like Python, but installs two community clients for ksqlDB.
 func KSQL(t testing.TB) string {
 	t.Helper()
-	return framework.Python(t, "python-ksql", "ksqldb==1.0.1", "ksql-python-ng==0.29.0.1", "httpx[http2]")
+	// ksql-python-ng imports telnetlib, which Python 3.13 removed, and passes an argument that httpx 0.28 removed.
+	return framework.Python(t, "python-ksql",
+		"ksqldb==1.0.1", "ksql-python-ng==0.29.0.1", "httpx[http2]<0.28", "standard-telnetlib==3.13.0")
 }

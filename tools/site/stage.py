@@ -14,7 +14,7 @@ from urllib.parse import quote
 from markdown_it.token import Token
 from pygments import highlight
 from pygments.formatters import HtmlFormatter
-from pygments.lexers import get_lexer_by_name
+from pygments.lexers import get_lexer_by_alias
 from pygments.util import ClassNotFound
 
 from manual import MARKDOWN, Entry, Link, Page, broken_links, navigation, paths
@@ -38,7 +38,7 @@ def code_block(fence: Token) -> str:
     """Returns the HTML of a code block. A file name may follow the language in its first line."""
     language, _, name = fence.info.partition(" ")
     try:
-        code = highlight(fence.content, get_lexer_by_name(language), HtmlFormatter(nowrap=True))
+        code = highlight(fence.content, get_lexer_by_alias(language), HtmlFormatter(nowrap=True))
     except ClassNotFound:
         code = html.escape(fence.content)
     title = f'<span class="filename">{html.escape(name)}</span>' if name else ""
