@@ -2,12 +2,14 @@ package secure
 
 import (
 	"encoding/asn1"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -103,7 +105,7 @@ type attribute struct {
 // type's name.
 type attributeSET []attribute
 
-// DN formats a certificate's subject as X500Principal.getName does in Java 17, so that ACLs and
+// DN formats a certificate's subject as X500Principal.getName does in Java 25, so that ACLs and
 // mapping rules from Kafka match.
 func DN(rawSubject []byte) string {
 	var names []attributeSET
@@ -120,7 +122,7 @@ func DN(rawSubject []byte) string {
 				keyword = id
 			}
 			if ok && isText(a.Value) {
-				same = append(same, keyword+"="+escaped(a.Value.Bytes))
+				same = append(same, keyword+"="+escaped(textOf(a.Value)))
 			} else {
 				same = append(same, keyword+"=#"+hex.EncodeToString(a.Value.FullBytes))
 			}
@@ -140,9 +142,26 @@ func isText(v asn1.RawValue) bool {
 	return false
 }
 
-// escaped escapes a value as Java does. Java 17 decodes all string types as UTF-8.
-func escaped(text []byte) string {
-	s := validUTF8(text)
+// textOf decodes a string by its type. As UTF-8, different subjects would get the same name.
+func textOf(v asn1.RawValue) string {
+	var runes []rune
+	switch v.Tag {
+	case asn1.TagT61String: // Java reads it as Latin-1
+		for _, b := range v.Bytes {
+			runes = append(runes, rune(b))
+		}
+	case asn1.TagBMPString:
+		units := make([]uint16, len(v.Bytes)/2) // crypto/x509 rejects an odd length
+		_, _ = binary.Decode(v.Bytes, binary.BigEndian, units)
+		runes = utf16.Decode(units)
+	default:
+		return validUTF8(v.Bytes)
+	}
+	return string(runes)
+}
+
+// escaped escapes a value as Java does.
+func escaped(s string) string {
 	first := len(s) - len(strings.TrimLeft(s, edges))
 	last := len(strings.TrimRight(s, edges))
 	var b strings.Builder

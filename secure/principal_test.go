@@ -1,7 +1,6 @@
 package secure
 
 import (
-	"cmp"
 	"encoding/hex"
 	"os/exec"
 	"strings"
@@ -10,7 +9,7 @@ import (
 	"github.com/moldau/moldau/internal/testkit/jvm"
 )
 
-// DN must match Java 17 exactly. Otherwise a Deny ACL that was written for Kafka would not apply.
+// DN must match Java exactly. Otherwise a Deny ACL that was written for Kafka would not apply.
 func TestDNIsJavas(t *testing.T) {
 	subjects := []struct{ der, name string }{
 		{"30243110300e060355042a0c074d616c6c6f72793110300e06035504030c076d616c6c6f7279", "CN=mallory,2.5.4.42=#0c074d616c6c6f7279"},
@@ -20,9 +19,10 @@ func TestDNIsJavas(t *testing.T) {
 		{"3011310f300d06035504030c060a096100620a", "CN=\n\ta\\00b\n"},
 		{"300e310c300a06035504030c03202020", `CN=\ \ \ `},
 		{"30143112301006035504030c09c3a9e4b896f09f9880", "CN=é世😀"},
-		{"300f310d300b06035504031404636166e9", "CN=caf\ufffd"},
-		{"3016311430120603550403140b636166e98278f09f79c080", "CN=caf\ufffdx\ufffdy\ufffd\ufffd"},
-		{"3011310f300d06035504031e06006100e94e16", "CN=\\00a\\00\ufffdN\x16"},
+		{"300f310d300b06035504031404636166e9", "CN=café"},
+		{"3016311430120603550403140b636166e98278f09f79c080", "CN=café\u0082xð\u009fyÀ\u0080"},
+		{"30163114301206035504030c0b636166e98278f09f79c080", "CN=caf\ufffdx\ufffdy\ufffd\ufffd"},
+		{"3011310f300d06035504031e06006100e94e16", "CN=aé世"},
 		{"300f310d300b0603550403120431322033", "CN=#120431322033"},
 		{"300f310d300b06035504031c0400000061", "CN=#1c0400000061"},
 		{"300e310c300a06035504031b0367656e", "CN=gen"},
@@ -33,13 +33,6 @@ func TestDNIsJavas(t *testing.T) {
 		{"300e310c300a06035504030303006162", "CN=#0303006162"},
 		{"3000", ""},
 		{"300d310b3009060355040c1e020061", "2.5.4.12=#1e020061"},
-	}
-	// Java 25 decodes a TeletexString as Latin-1 and a BMPString as UTF-16. DN does not, because stored ACLs
-	// contain its names. KI-493 in docs/known-issues.md describes the difference.
-	inJava25 := map[string]string{
-		"300f310d300b06035504031404636166e9":               "CN=café",
-		"3016311430120603550403140b636166e98278f09f79c080": "CN=café\u0082xð\u009fyÀ\u0080",
-		"3011310f300d06035504031e06006100e94e16":           "CN=aé世",
 	}
 	args := []string{"testdata/Names.java"}
 	var want strings.Builder
@@ -52,7 +45,7 @@ func TestDNIsJavas(t *testing.T) {
 			t.Errorf("%s is %q, want %q", s.der, got, s.name)
 		}
 		args = append(args, s.der)
-		want.WriteString(cmp.Or(inJava25[s.der], s.name) + "\x00")
+		want.WriteString(s.name + "\x00")
 	}
 	t.Run("Java", func(t *testing.T) {
 		got, err := exec.Command(jvm.Program(t), args...).Output()
