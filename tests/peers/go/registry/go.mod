@@ -1,7 +1,8 @@
 module github.com/moldau/moldau/tests/peers/go/registry
 
-go 1.25.0
+go 1.27.0
 
+// From 2.16, the registry client needs cgo.
 require github.com/confluentinc/confluent-kafka-go/v2 v2.15.0
 
 require (
