@@ -18,8 +18,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/base/waits"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 	"github.com/moldau/moldau/internal/secure/client"
 	"github.com/moldau/moldau/internal/security/mskiam"
@@ -196,7 +198,22 @@ func (c *Connector) Open(seeds []string, opts ...kgo.Opt) (*kgo.Client, error) {
 		kgo.SeedBrokers(seeds...), kgo.ClientID("moldau"), kgo.Dialer(c.tracker.dial), kgo.RequestTimeoutOverhead(BrokerTimeout(c.timeout)),
 		kgo.RetryTimeout(c.timeout), kgo.MetadataMinAge(100 * time.Millisecond), wake.Option(),
 	}
-	return kgo.NewClient(slices.Concat(base, c.sasl, opts)...)
+	all := slices.Concat(base, c.sasl, opts)
+	if slices.ContainsFunc(opts, isBounded) {
+		all = fetchlimit.Wrap(budget.New(), all)
+	}
+	return kgo.NewClient(all...)
+}
+
+// Bounded returns an option of Open and Dial for the only reader of a process. It keeps the fetched records within
+// the memory budget. It does not suit a share consumer.
+func Bounded() kgo.Opt { return bounded{kgo.WithHooks()} }
+
+type bounded struct{ kgo.Opt }
+
+func isBounded(opt kgo.Opt) bool {
+	_, is := opt.(bounded)
+	return is
 }
 
 // Stalled describes the brokers that have been unreachable, or have not

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 	"github.com/moldau/moldau/rest/internal/metadata"
 	"github.com/moldau/moldau/rest/internal/wire"
 )
@@ -221,11 +222,19 @@ func (p *poll) read(c *cursor, result *kmsg.FetchResponseTopicPartition) error {
 	if p.config.Isolation != 0 {
 		options.IsolationLevel = kgo.ReadCommitted()
 	}
-	limited := &decompressor{Decompressor: p.config.Host.Decompressor, request: p.request}
-	defer func() { p.request.Release(limited.size) }()
-	partition, next := kgo.ProcessFetchPartition(options, result, limited, nil)
-	if partition.Err != nil && next <= c.offset {
-		return cmp.Or(limited.denied, wire.Errorf(wire.KafkaError, "Cannot read %s at offset %d: %v", c.key, c.offset, partition.Err))
+	var denied error
+	bytes := 0
+	partition := p.config.Host.Decompressor.ParseCharged(options, result, func(size fetchlimit.Size) error {
+		if bytes > responseBytesMax/2 {
+			return errEnough
+		}
+		bytes += size.Bytes
+		denied = p.request.Charge(int64(size.Memory()))
+		return denied
+	})
+	defer p.request.Release(int64(partition.Memory))
+	if partition.Err != nil && partition.Next <= c.offset {
+		return cmp.Or(denied, wire.Errorf(wire.KafkaError, "Cannot read %s at offset %d: %v", c.key, c.offset, partition.Err))
 	}
 	p.reserve(partition.Records)
 	for _, r := range partition.Records {
@@ -234,7 +243,7 @@ func (p *poll) read(c *cursor, result *kmsg.FetchResponseTopicPartition) error {
 		}
 		c.offset = r.Offset + 1
 	}
-	c.offset = max(c.offset, next) // skips transaction markers and aborted records
+	c.offset = max(c.offset, partition.Next) // skips transaction markers and aborted records
 	return nil
 }
 
@@ -252,28 +261,4 @@ func epochBefore(offset int64, batches []byte, fallback int32) int32 {
 		batches = batches[min(size, int64(len(batches))):]
 	}
 	return epoch
-}
-
-// decompressor charges decompressed batches to a request, and stops when they fill a response.
-type decompressor struct {
-	kgo.Decompressor
-	request *wire.Request
-	size    int64
-	denied  error
-}
-
-func (d *decompressor) Decompress(batch []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if d.size > responseBytesMax/2 {
-		return nil, errEnough
-	}
-	out, err := d.Decompressor.Decompress(batch, codec)
-	if err != nil {
-		return nil, err
-	}
-	d.denied = d.request.Charge(int64(len(out)))
-	if d.denied != nil {
-		return nil, d.denied
-	}
-	d.size += int64(len(out))
-	return out, nil
 }

@@ -11,9 +11,8 @@ import (
 
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/cmd/internal/node/auditlog"
-	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 )
 
 // Command returns the audit command.
@@ -63,7 +62,7 @@ that hash elsewhere and compare it.`,
 func verifyTopic(a *clikit.App, topic string) error {
 	ctx, stop := clikit.Interruptible()
 	defer stop()
-	client, err := a.Dial(ctx, fetchlimit.Options(budget.New())...)
+	client, err := a.Dial(ctx, admin.Bounded())
 	if err != nil {
 		return err
 	}

@@ -19,10 +19,8 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
-	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
-	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 )
 
 // pollWait is the maximum duration of a poll. After an empty poll, the consumer checks whether it
@@ -346,7 +344,7 @@ func (r *consumer) opts(from kgo.Offset) []kgo.Opt {
 	if r.committed {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	opts = append(opts, fetchlimit.Options(budget.New())...)
+	opts = append(opts, admin.Bounded())
 	if r.protocol == "consumer" {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}

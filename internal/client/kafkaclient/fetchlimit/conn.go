@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,13 +39,19 @@ type conn struct {
 	limiter *Limiter // set when the role becomes unused
 	broker  int32
 	left    int           // the unread bytes of the current response; only for Read
+	answers request       // what the current response answers, until its body is read; only for Read
 	changed chan struct{} // signals a change of the fields below
 
 	mu          sync.Mutex
 	role        role
-	outstanding int  // the requests whose responses have not been admitted
-	polled      bool // the last request is a fetch for the client's polls, and not one of the application
+	outstanding []request // those whose responses have not been admitted, oldest first
 	deadline    time.Time
+}
+
+// request is a request on a connection for fetches.
+type request struct {
+	polled  bool // it is a fetch for the client's polls, and not one of the application
+	version int16
 }
 
 func (c *conn) update(change func()) {
@@ -55,32 +62,31 @@ func (c *conn) update(change func()) {
 }
 
 // Write sends one request.
-func (c *conn) Write(request []byte) (int, error) {
+func (c *conn) Write(p []byte) (int, error) {
 	c.update(func() {
 		if c.role == connecting || c.role == other {
 			return
 		}
-		maxWait, isFetch := maxWaitOf(request)
+		version, maxWait, isFetch := readFetch(p)
 		if c.role == unused && !isFetch {
 			c.role = other
 			return
 		}
 		c.role = fetching
-		c.outstanding++
-		c.polled = isFetch && c.limiter.gate.applies(maxWait)
+		c.outstanding = append(c.outstanding, request{isFetch && c.limiter.gate.applies(maxWait), version})
 	})
-	return c.Conn.Write(request)
+	return c.Conn.Write(p)
 }
 
-// maxWaitOf returns the longest wait of a Fetch request.
-func maxWaitOf(request []byte) (maxWait time.Duration, isFetch bool) {
+// readFetch returns the version and the longest wait of a Fetch request.
+func readFetch(p []byte) (version int16, maxWait time.Duration, isFetch bool) {
 	const firstFlexible, firstWithoutReplicaID = 12, 15
-	r := kbin.Reader{Src: request}
+	r := kbin.Reader{Src: p}
 	r.Span(sizeBytes)
 	if r.Int16() != kmsg.Fetch.Int16() {
-		return 0, false
+		return 0, 0, false
 	}
-	version := r.Int16()
+	version = r.Int16()
 	r.Int32()                      // the correlation ID
 	r.Span(max(0, int(r.Int16()))) // the client ID
 	if version >= firstFlexible {
@@ -89,11 +95,21 @@ func maxWaitOf(request []byte) (maxWait time.Duration, isFetch bool) {
 	if version < firstWithoutReplicaID {
 		r.Int32()
 	}
-	return time.Duration(r.Int32()) * time.Millisecond, true
+	return version, time.Duration(r.Int32()) * time.Millisecond, true
 }
 
 // Read returns the size of a fetch response only when the limiter has admitted the response.
 func (c *conn) Read(p []byte) (int, error) {
+	answers := c.answers
+	c.answers = request{}
+	if answers.polled && len(p) >= c.left { // the client reads a body with one call
+		n, err := io.ReadFull(c.Conn, p[:c.left])
+		c.left -= n
+		if err == nil {
+			c.limiter.screen(c.broker, answers.version, p[:n])
+		}
+		return n, err
+	}
 	if c.left > 0 {
 		n, err := c.Conn.Read(p[:min(len(p), c.left)])
 		c.left -= n
@@ -123,12 +139,17 @@ func (c *conn) Read(p []byte) (int, error) {
 // admit waits until the current response may be read. The response does not wait if the application has sent a
 // request behind it, because the application may hold the memory that the response needs.
 func (c *conn) admit() error {
-	defer c.update(func() { c.outstanding-- })
+	defer c.update(func() {
+		if len(c.outstanding) > 0 {
+			c.answers = c.outstanding[0]
+			c.outstanding = slices.Delete(c.outstanding, 0, 1)
+		}
+	})
 	waiter := &waiter{limiter: c.limiter, broker: c.broker, responseBytes: c.left}
 	defer waiter.leave()
 	for {
 		c.mu.Lock()
-		waits, deadline := c.polled && c.outstanding == 1, c.deadline
+		waits, deadline := len(c.outstanding) == 1 && c.outstanding[0].polled, c.deadline
 		c.mu.Unlock()
 		if !waits || waiter.enter() {
 			return nil

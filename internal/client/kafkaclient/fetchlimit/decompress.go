@@ -47,3 +47,17 @@ func (d *Decompressor) Decompress(src []byte, codec kgo.CompressionCodecType) (o
 	}
 	return out, err
 }
+
+// expand is like Decompress, but also measures the records. It fails if they would endanger the process even alone.
+func (d *Decompressor) expand(src []byte, codec kgo.CompressionCodecType) ([]byte, Size, error) {
+	out, err := d.Decompress(src, codec)
+	if err != nil {
+		return nil, Size{}, err
+	}
+	size, memoryMax := sizeOf(out), 2*d.budget.BytesMax(budget.Large)
+	if size.Memory() > memoryMax {
+		return nil, Size{}, fmt.Errorf("%w: one batch with %d records and %d headers needs more than %d MiB; %s",
+			budget.ErrExhausted, size.records, size.headers, memoryMax>>20, budget.Remedy)
+	}
+	return out, size, nil
+}

@@ -17,6 +17,7 @@ type dialFunc = func(ctx context.Context, network, address string) (net.Conn, er
 
 // Wrap adds a Limiter to the options of one client, which must include all of its dialers and TLS settings.
 // The client then reads a fetch response only when the budget has room for its records.
+// The options do not suit a share consumer, which cannot fetch a batch again.
 func Wrap(b *budget.Budget, opts []kgo.Opt) []kgo.Opt {
 	l := newLimiter(b)
 	all := slices.Concat(l.options(), opts)

@@ -15,7 +15,7 @@ import (
 const (
 	// freeBytesMax is the expected memory of a response that never waits. Most such responses have no records.
 	freeBytesMax = 16 << 10
-	// An estimate claims at most one part in estimateParts of the budget, because it can be far too high.
+	// A guess claims one part in estimateParts of the budget; see ledger.estimate.
 	estimateParts = 16
 )
 
@@ -91,8 +91,7 @@ func (w *waiter) enter() bool {
 	l := w.limiter
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	size := int(min(float64(w.responseBytes)*l.ledger.expansion(), float64(l.budget.Total()/estimateParts)))
-	size = max(size, w.responseBytes)
+	size := l.ledger.estimate(w.broker, w.responseBytes, l.budget.Total()/estimateParts)
 	if size <= freeBytesMax || l.closed {
 		return true
 	}

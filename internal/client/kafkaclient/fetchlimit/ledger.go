@@ -30,10 +30,19 @@ type responses struct {
 	previous int // the memory of the response before it, if the application may still use its records
 	// finished reports that the application has come back to an empty client since the last batch.
 	finished bool
-	// reserved is the expected memory of a response that is being read, until its first batch is counted.
+	// undecoded counts the admitted batches that the client has yet to decode. It looks empty until then.
+	undecoded int
+	ready     expansions
+	// reserved is the expected memory of the batches that are being read, and are not counted yet.
 	reserved int
 	// read reports that the reserved response has been read. It may have no batch.
 	read bool
+
+	latest int // the memory of the last batch
+	// wanted is the memory of a batch that was postponed although it came first. The next response waits for it.
+	wanted int
+	// turn selects the partition that is admitted first, so that small batches do not starve a large one.
+	turn int
 }
 
 type response struct{ batches, fetched, expanded int }
@@ -61,6 +70,7 @@ func (l *ledger) requested(broker int32) {
 	}
 	r.current = response{}
 	r.reserved = 0
+	r.undecoded, r.ready = 0, nil
 }
 
 // reserve records that the client starts to read a response.
@@ -78,12 +88,40 @@ func (l *ledger) reserved() (bytes int) {
 	return bytes
 }
 
+// screening records that a response has been read. It returns the turn of its partitions.
+func (l *ledger) screening(broker int32) (turn int) {
+	r := l.of(broker)
+	r.wanted = 0
+	return r.turn
+}
+
+// postponed records a batch that the client must fetch again, given its compressed size and its memory.
+func (l *ledger) postponed(broker int32, fetched, expanded int) {
+	l.prior = max(l.prior, response{1, fetched, expanded}.expansion())
+	r := l.of(broker)
+	r.latest = expanded
+	if r.current.batches == 0 {
+		r.wanted = expanded
+	} else {
+		r.turn++
+	}
+}
+
 // received records a batch, given its compressed size and its memory.
 func (l *ledger) received(broker int32, fetched, expanded int) {
 	r := l.of(broker)
 	r.current = response{r.current.batches + 1, r.current.fetched + fetched, r.current.expanded + expanded}
+	r.reserved = max(0, r.reserved-expanded)
+	r.latest = expanded
 	r.finished = false
-	r.reserved = 0
+	r.undecoded++
+}
+
+// decoded records that the client has decoded a batch.
+func (l *ledger) decoded(broker int32) {
+	r := l.of(broker)
+	r.finished = false
+	r.undecoded = max(0, r.undecoded-1)
 }
 
 // polling records that the application is done with the records that it has polled. empty reports that the client
@@ -91,10 +129,17 @@ func (l *ledger) received(broker int32, fetched, expanded int) {
 func (l *ledger) polling(empty bool) {
 	l.inUse = false
 	for i := range l.brokers {
-		l.brokers[i].previous = 0
-		l.brokers[i].finished = l.brokers[i].finished || empty
-		if empty && l.brokers[i].read {
-			l.brokers[i].reserved = 0
+		r := &l.brokers[i]
+		r.previous = 0
+		switch {
+		case !empty:
+		case r.undecoded > 0: // only once, because the client may have discarded the response
+			r.undecoded = 0
+		default:
+			r.finished, r.ready = true, nil
+		}
+		if empty && r.read {
+			r.reserved = 0
 		}
 	}
 }
@@ -148,6 +193,14 @@ func (l *ledger) judgeResponse(size, share int) (v verdict, excess int, urgency 
 		urgency = budget.Ahead
 	}
 	return overdraw, min(size, bytes+size-share), urgency
+}
+
+// estimate returns the expected memory of a response. A guess can be far too high, so it exceeds guessMax only up to
+// the memory of the last batch.
+func (l *ledger) estimate(broker int32, responseBytes, guessMax int) int {
+	r := l.of(broker)
+	guess := min(float64(responseBytes)*l.expansion(), float64(max(guessMax, r.latest)))
+	return max(int(guess), responseBytes, r.wanted)
 }
 
 // expansion returns the memory that is expected for each fetched byte.

@@ -2,13 +2,12 @@ package fetchlimit
 
 import (
 	"context"
-	"fmt"
+	"hash/maphash"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,15 +17,12 @@ import (
 // shareBytesMax limits the share of one client. More does not make it faster, and a stalled client keeps its share.
 const shareBytesMax = 64 << 20
 
-// errPostponed makes the client keep a partition's earlier batches, and fetch the rest again. It must be retriable,
-// or the client would report it. Waiting instead would block the client's rebalances and its Close.
-var errPostponed = fmt.Errorf("the memory budget has no room for the batch yet: %w", kerr.RequestTimedOut)
-
-// Limiter keeps the records of one client within a budget. It sizes the fetches by the expansion of earlier ones, and
-// postpones the batches that exceed the budget anyway. With Wrap, it also delays the responses that do not fit.
+// Limiter keeps the records of one client within a budget. It sizes the fetches by the expansion of earlier ones,
+// delays the responses that it does not expect to fit, and postpones the batches that exceed the budget anyway.
 type Limiter struct {
 	budget       *budget.Budget
 	decompressor *Decompressor
+	seed         maphash.Seed
 	client       *kgo.Client
 	// The limits with which the client was configured.
 	bytesMax, partitionBytesMax int32
@@ -41,15 +37,12 @@ type Limiter struct {
 	overdraft int
 	floor     int // the memory with which the client plans beyond its share
 	used      int // the memory of the records and of the reservations
-	ratio     int // of the last batch that was postponed after its decompression
 }
 
-// Options returns the options for the only reader of a process. It can hold two uncompressed batches from each broker
-// beyond its share. The options do not suit a share consumer, which cannot fetch a batch again.
-func Options(b *budget.Budget) []kgo.Opt { return newLimiter(b).options() }
-
 func newLimiter(b *budget.Budget) *Limiter {
-	return &Limiter{budget: b, decompressor: NewDecompressor(b), ledger: ledger{prior: expansionInitial}}
+	return &Limiter{
+		budget: b, decompressor: NewDecompressor(b), seed: maphash.MakeSeed(), ledger: ledger{prior: expansionInitial},
+	}
 }
 
 func (l *Limiter) options() []kgo.Opt { return []kgo.Opt{kgo.WithHooks(l), kgo.WithDecompressor(l)} }
@@ -137,16 +130,11 @@ func (l *Limiter) resize() {
 }
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
-func (l *Limiter) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
-	if batch.NumRecords == 0 { // as for a postponed batch
-		return
-	}
+func (l *Limiter) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ int32, _ kgo.FetchBatchMetrics) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.open()
-	l.ledger.received(broker.NodeID, batch.CompressedBytes, memoryOf(batch))
+	l.ledger.decoded(broker.NodeID)
 	l.settle()
-	l.resize()
 }
 
 func (l *Limiter) open() {
@@ -177,52 +165,13 @@ func (l *Limiter) OnPollStart(context.Context) {
 	l.settle()
 }
 
-// Decompress implements kgo.Decompressor.
-func (l *Limiter) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if !l.expects(len(src)) {
-		return nil, errPostponed
-	}
-	out, err := l.decompressor.Decompress(src, codec)
-	if err == nil && !l.keeps(len(src), len(out)) {
-		return nil, errPostponed
-	}
-	return out, err
-}
-
-// expects reports whether a batch is worth decompressing. After a batch was decompressed in vain, the next ones are
-// assumed to expand as much.
-func (l *Limiter) expects(compressed int) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.ratio == 0 || l.admit(min(compressed*l.ratio, l.budget.BytesMax(budget.Large))) {
-		return true
-	}
-	l.ratio -= 1 + l.ratio/16 // the assumption can be wrong, and must not hold for ever
-	return false
-}
-
-func (l *Limiter) keeps(compressed, size int) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.ratio = 0
-	if l.admit(size) {
-		return true
-	}
-	l.ratio = size / max(1, compressed)
-	l.ledger.prior = max(l.ledger.prior, float64(l.ratio))
-	l.settle()
-	l.resize()
-	return false
-}
-
 func (l *Limiter) admit(size int) bool {
-	l.open()
 	v := l.ledger.judge(size, l.share)
 	if v != overdraw || l.closed {
 		return v == take
 	}
 	held, _ := l.ledger.held()
-	excess := held + max(size, l.ledger.reserved()) - l.share // a reservation is for the first batch
+	excess := held + max(size, l.ledger.reserved()) - l.share // the batch uses up the reservation
 	if !l.account.Overdraw(excess) {
 		return false
 	}

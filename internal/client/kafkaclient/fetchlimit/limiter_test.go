@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -58,17 +59,22 @@ func (c *cluster) write(partition int32, value []byte) {
 	}
 }
 
-// gauge measures the values that clients buffer, independently of their limiters.
+// decodedBytes returns the least memory of a record.
+func decodedBytes(r *kgo.Record) int {
+	return int(unsafe.Sizeof(*r)) + len(r.Value) + len(r.Headers)*int(unsafe.Sizeof(kgo.RecordHeader{}))
+}
+
+// gauge measures the records that clients buffer, independently of their limiters.
 type gauge struct{ now, peak atomic.Int64 }
 
 func (g *gauge) OnFetchRecordBuffered(r *kgo.Record) {
-	now := g.now.Add(int64(len(r.Value)))
+	now := g.now.Add(int64(decodedBytes(r)))
 	for peak := g.peak.Load(); now > peak && !g.peak.CompareAndSwap(peak, now); {
 		peak = g.peak.Load()
 	}
 }
 
-func (g *gauge) OnFetchRecordUnbuffered(r *kgo.Record, _ bool) { g.now.Add(-int64(len(r.Value))) }
+func (g *gauge) OnFetchRecordUnbuffered(r *kgo.Record, _ bool) { g.now.Add(-int64(decodedBytes(r))) }
 
 func (c *cluster) consumer(b *budget.Budget, g *gauge, more ...kgo.Opt) *kgo.Client {
 	return c.client(Wrap(b, append(more, kgo.WithHooks(g), kgo.ConsumeTopics("t"),
@@ -195,7 +201,13 @@ func TestLedgerForgetsWhatNobodyHolds(t *testing.T) {
 		},
 		"a broker that leads no partition any more": func(l *ledger) {
 			l.received(1, 10, 5*mib)
+			l.decoded(1)
 			l.inUse = true
+			l.polling(true)
+		},
+		"a response that the client has discarded": func(l *ledger) {
+			l.received(1, 10, 5*mib)
+			l.polling(true)
 			l.polling(true)
 		},
 	} {

@@ -9,19 +9,11 @@ import (
 	"github.com/moldau/moldau/internal/base/budget"
 )
 
-const (
-	// recordBytes is the memory for a fetched record and its reader's own form of it, excluding their bytes.
-	recordBytes = 320
-	// parsedBytesMax is the memory after which Parse decompresses no further batch.
-	parsedBytesMax = 16 << 20
-)
+// parsedBytesMax is the memory after which Parse decodes no further batch. It applies separately to the compressed
+// and the uncompressed batches of a response.
+const parsedBytesMax = 16 << 20
 
 var errEnough = errors.New("enough batches were decompressed")
-
-// memoryOf returns the memory for the records of a batch.
-func memoryOf(batch kgo.FetchBatchMetrics) int {
-	return batch.UncompressedBytes + batch.NumRecords*recordBytes
-}
 
 // Parsed is the result of Parse.
 type Parsed struct {
@@ -40,40 +32,88 @@ func Parse(at kgo.ProcessFetchPartitionOpts, raw *kmsg.FetchResponseTopicPartiti
 }
 
 // Parse is like kgo.ProcessFetchPartition, but stops when the records have become large. It parses at least one batch.
-func (d *Decompressor) Parse(at kgo.ProcessFetchPartitionOpts, raw *kmsg.FetchResponseTopicPartition) (p Parsed) {
-	cutter := &cutter{Decompressor: d}
-	p.FetchPartition, p.Next = kgo.ProcessFetchPartition(at, raw, cutter, cutter.add)
-	if errors.Is(p.Err, errEnough) { // all parsed records were aborted
-		p.Err = nil
+func (d *Decompressor) Parse(at kgo.ProcessFetchPartitionOpts, raw *kmsg.FetchResponseTopicPartition) Parsed {
+	return d.ParseCharged(at, raw, func(Size) error { return nil })
+}
+
+// ParseCharged is like Parse, but calls charge before it decodes further batches. An error of charge ends the parsing.
+// The result has that error only if no batch was parsed.
+func (d *Decompressor) ParseCharged(
+	at kgo.ProcessFetchPartitionOpts, raw *kmsg.FetchResponseTopicPartition, charge func(Size) error,
+) (p Parsed) {
+	c := &cutter{Decompressor: d, charge: charge}
+	first := *raw
+	var plain Size
+	first.RecordBatches, plain = cutPlain(raw.RecordBatches, at.Offset)
+	err := c.admit(plain)
+	if err != nil {
+		return Parsed{FetchPartition: kgo.FetchPartition{Partition: raw.Partition, Err: err}, Next: at.Offset, Cut: true}
 	}
-	// The client drops the error of a later batch, and the next fetch then starts with that batch.
-	p.Cut = cutter.stopped
-	p.Memory = cutter.expanded
-	if cutter.fetched > 0 {
-		p.Expansion = 1 + cutter.expanded/cutter.fetched
+	p.FetchPartition, p.Next = kgo.ProcessFetchPartition(at, &first, c, c.count)
+	if c.stopped && p.Next > at.Offset {
+		p.Err = nil // the next fetch starts with that batch
+	}
+	p.Cut = c.stopped || len(first.RecordBatches) < len(raw.RecordBatches)
+	p.Memory = c.memory
+	if c.fetched > 0 {
+		p.Expansion = 1 + c.memory/c.fetched
 	}
 	return p
+}
+
+// cutPlain returns the start of data that has enough uncompressed batches from an offset, and the size of those.
+func cutPlain(data []byte, offset int64) (first []byte, plain Size) {
+	length := 0
+	for b := range batchesOf(data) {
+		if plain.Memory() >= parsedBytesMax {
+			return data[:length], plain
+		}
+		if b.lastOffset() >= offset {
+			plain = plain.plus(b.plainSize())
+		}
+		length += len(b)
+	}
+	return data, plain
 }
 
 // cutter decompresses the first batches of one partition's response.
 type cutter struct {
 	*Decompressor
-	fetched, expanded int
-	stopped           bool
+	charge   func(Size) error
+	fetched  int
+	memory   int // of all admitted batches
+	expanded int // the memory of the compressed ones
+	stopped  bool
 }
 
-func (c *cutter) add(batch kgo.FetchBatchMetrics) {
+func (c *cutter) count(batch kgo.FetchBatchMetrics) {
 	if batch.NumRecords > 0 {
 		c.fetched += batch.CompressedBytes
-		c.expanded += memoryOf(batch)
 	}
 }
 
-func (c *cutter) Decompress(src []byte, codec kgo.CompressionCodecType) (out []byte, err error) {
-	err = errEnough
-	if c.expanded < parsedBytesMax {
-		out, err = c.Decompressor.Decompress(src, codec)
+func (c *cutter) admit(size Size) error {
+	err := c.charge(size)
+	if err == nil {
+		c.memory += size.Memory()
 	}
-	c.stopped = err != nil
-	return out, err
+	return err
+}
+
+func (c *cutter) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	c.stopped = true
+	if c.expanded >= parsedBytesMax {
+		return nil, errEnough
+	}
+	out, size, err := c.expand(src, codec)
+	if err != nil {
+		return nil, err
+	}
+	err = c.admit(size)
+	if err != nil {
+		return nil, err
+	}
+	c.expanded += size.Memory()
+	c.stopped = false
+	return out, nil
 }

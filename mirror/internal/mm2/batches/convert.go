@@ -22,7 +22,7 @@ const (
 
 // Converter converts fetch responses. One goroutine owns it.
 type Converter struct {
-	decompressor kgo.Decompressor
+	decompressor *fetchlimit.Decompressor
 	compressors  [codecMask + 1]kgo.Compressor // by codec; created when first used
 	plainCodec   uint16                        // the codec for uncompressed batches
 }
@@ -131,7 +131,7 @@ func (v *conversion) hides(raw []byte, attributes uint16, end int64) bool {
 // rebuild adds the records of a batch to the open batch.
 func (v *conversion) rebuild(raw []byte, codec uint16, after Cursor) error {
 	options := kgo.ProcessFetchPartitionOpts{Offset: v.at.Next}
-	parsed, _ := kgo.ProcessFetchPartition(options, &kmsg.FetchResponseTopicPartition{RecordBatches: raw}, v.decompressor, nil)
+	parsed := v.decompressor.Parse(options, &kmsg.FetchResponseTopicPartition{RecordBatches: raw})
 	if parsed.Err != nil {
 		return parsed.Err
 	}

@@ -19,9 +19,8 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/adminclient"
-	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
 )
 
 // Subscription describes what a Consumer reads. One of Topic, Pattern and Partitions is set.
@@ -64,7 +63,7 @@ func NewConsumer(c *tool.Call, p tool.Properties, sub Subscription) (*Consumer, 
 	s := &settings{Properties: p}
 	consumer := &Consumer{warner: newWarner(c), reset: s.resetPolicy(), positions: Positions{}, ready: make(chan struct{})}
 	opts := append(s.fetching(), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(consumer.reset.outOfRange))
-	opts = append(opts, fetchlimit.Options(budget.New())...)
+	opts = append(opts, admin.Bounded())
 	if consumer.reset.committed = s.choice("isolation.level", "read_uncommitted", "read_committed") == "read_committed"; consumer.reset.committed {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}

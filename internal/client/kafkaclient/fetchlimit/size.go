@@ -1,0 +1,121 @@
+package fetchlimit
+
+import (
+	"encoding/binary"
+	"iter"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// The memory for the parts of a batch and for their reader's own form of them, excluding their bytes.
+const (
+	recordBytes = 320
+	headerBytes = 128
+)
+
+// Size describes the records of batches before they are decoded.
+type Size struct {
+	Bytes            int // uncompressed
+	records, headers int
+}
+
+// Memory returns the memory for the decoded records.
+func (s Size) Memory() int { return s.Bytes + s.records*recordBytes + s.headers*headerBytes }
+
+func (s Size) plus(more Size) Size {
+	return Size{s.Bytes + more.Bytes, s.records + more.records, s.headers + more.headers}
+}
+
+// sizeOf measures the uncompressed records of one batch. Like the client, it stops at a malformed record.
+func sizeOf(records []byte) Size {
+	size := Size{Bytes: len(records)}
+	if len(records) > 0 && records[0] == 0 { // no record is empty, so this is the offset of a message of v0 or v1
+		for range batchesOf(records) {
+			size.records++
+		}
+		return size
+	}
+	for {
+		length, n := kbin.Varint(records)
+		if n <= 0 || length <= 0 || int(length) > len(records)-n {
+			return size
+		}
+		size.records++
+		size.headers += headersOf(records[n : n+int(length)])
+		records = records[n+int(length):]
+	}
+}
+
+// headersOf returns the number of headers for which the client allocates memory when it decodes a record.
+func headersOf(record []byte) int {
+	r := kbin.Reader{Src: record}
+	r.Int8()        // the attributes
+	r.Varlong()     // the timestamp
+	r.Varint()      // the offset
+	r.VarintBytes() // the key
+	r.VarintBytes() // the value
+	return max(0, int(r.VarintArrayLen()))
+}
+
+// The layout of a record batch. Messages of v0 and v1 have the same length and magic.
+const (
+	lengthAt, lengthEnd = 8, 12
+	magicAt             = 16
+	flagsAt             = 22 // the low byte of the attributes
+	lastOffsetDeltaAt   = 23
+	recordsAt           = 61
+	codecMask           = 0x07
+)
+
+// batch is a record batch, or a message of v0 or v1.
+type batch []byte
+
+// batchesOf returns the complete batches at the start of data.
+func batchesOf(data []byte) iter.Seq[batch] {
+	return func(yield func(batch) bool) {
+		for rest := data; len(rest) > magicAt; {
+			length := lengthEnd + int64(binary.BigEndian.Uint32(rest[lengthAt:]))
+			if length <= magicAt || length > int64(len(rest)) || !yield(rest[:length]) {
+				return
+			}
+			rest = rest[length:]
+		}
+	}
+}
+
+func (b batch) isLegacy() bool { return b[magicAt] < 2 || len(b) < recordsAt }
+
+// payload returns the records of a batch, or the value of a message.
+func (b batch) payload() ([]byte, kgo.CompressionCodecType) {
+	if !b.isLegacy() {
+		return b[recordsAt:], kgo.CompressionCodecType(b[flagsAt] & codecMask)
+	}
+	r := kbin.Reader{Src: b[magicAt:]}
+	magic, flags := r.Int8(), r.Int8()
+	if magic > 0 {
+		r.Int64() // the timestamp
+	}
+	r.NullableBytes() // the key
+	return r.NullableBytes(), kgo.CompressionCodecType(flags & codecMask)
+}
+
+func (b batch) lastOffset() int64 {
+	offset := int64(binary.BigEndian.Uint64(b))
+	if b.isLegacy() {
+		return offset
+	}
+	return offset + int64(binary.BigEndian.Uint32(b[lastOffsetDeltaAt:]))
+}
+
+// plainSize measures an uncompressed batch. It returns nothing for a compressed one.
+func (b batch) plainSize() Size {
+	records, codec := b.payload()
+	switch {
+	case codec != kgo.CodecNone:
+		return Size{}
+	case b.isLegacy():
+		return Size{Bytes: len(b), records: 1}
+	}
+	return sizeOf(records)
+}
