@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -67,7 +68,11 @@ type outbox struct {
 	used       int       // the records of block that were provided
 	free       sync.Pool // of *recordBlock
 	unanswered sync.WaitGroup
+	headers    atomic.Int64 // of the unanswered records
 }
+
+// headerBytes returns the memory of the buffered headers. The client counts only their keys and values.
+func (o *outbox) headerBytes() int { return int(o.headers.Load()) * engine.HeaderBytes }
 
 // recordBlock is free again when the client has called the promises of all its records. The client calls promises
 // serially, and does not use a record after its promise.
@@ -86,6 +91,10 @@ func (o *outbox) next(m *engine.Message) (*kgo.Record, promise) {
 	o.used++
 	o.unanswered.Add(1)
 	r.Topic, r.Partition, r.Key, r.Value, r.Timestamp = m.Topic, m.Partition, m.Key, m.Value, time.UnixMilli(m.Time)
+	if len(m.Headers) > 0 {
+		o.headers.Add(int64(len(m.Headers)))
+		r.Headers = make([]kgo.RecordHeader, 0, len(m.Headers))
+	}
 	for _, h := range m.Headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
 	}
@@ -99,6 +108,9 @@ func (o *outbox) freeBlock() *recordBlock {
 	b := &recordBlock{}
 	b.promise = func(r *kgo.Record, err error) {
 		o.done(r, err)
+		if len(r.Headers) > 0 {
+			o.headers.Add(-int64(len(r.Headers)))
+		}
 		*r = kgo.Record{}
 		b.answered++
 		if b.answered == blockLen {

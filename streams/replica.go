@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -252,6 +253,7 @@ func (a *App) openGlobal(ctx context.Context, spec *engine.StoreSpec) (*replica,
 
 func message(r *kgo.Record) engine.Message {
 	m := engine.Message{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Key: r.Key, Value: r.Value, Time: r.Timestamp.UnixMilli(), Producer: r.ProducerID, Skip: r.Attrs.IsControl()}
+	m.Headers = slices.Grow(m.Headers, len(r.Headers))
 	for _, h := range r.Headers {
 		m.Headers = append(m.Headers, Header{Key: h.Key, Value: h.Value})
 	}

@@ -206,7 +206,7 @@ func (s *session) reached(fetches kgo.Fetches) {
 }
 
 func (s *session) dirty() int {
-	n := s.merger.bytes + int(s.cl.BufferedProduceBytes())
+	n := s.merger.bytes + int(s.cl.BufferedProduceBytes()) + s.results.headerBytes() + s.changes.headerBytes()
 	for _, t := range s.running() {
 		n += t.Dirty()
 	}

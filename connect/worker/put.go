@@ -150,7 +150,7 @@ func (s *sinkRun) decode(ctx context.Context, raw *kgo.Record, r *sdk.Record) (s
 	if r.Value, err = s.value.Read(ctx, raw.Topic, raw.Value); err != nil {
 		return "VALUE_CONVERTER", fmt.Errorf("record value: %w", err)
 	}
-	r.Headers = nil
+	r.Headers = slices.Grow([]sdk.Header(nil), len(raw.Headers))
 	for _, h := range raw.Headers {
 		d, err := s.header.Read(ctx, raw.Topic, h.Value)
 		if err != nil {

@@ -34,13 +34,13 @@ type input struct {
 // messageBytes is the memory overhead of a queued record, excluding its key and value.
 const messageBytes = 128
 
-// headerBytes is the memory overhead of a header.
-const headerBytes = 40
+// HeaderBytes is the memory overhead of a header.
+const HeaderBytes = 40
 
 func (m *Message) bytes() int {
 	n := messageBytes + len(m.Key) + len(m.Value)
 	for _, h := range m.Headers {
-		n += headerBytes + len(h.Key) + len(h.Value)
+		n += HeaderBytes + len(h.Key) + len(h.Value)
 	}
 	return n
 }
