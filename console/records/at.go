@@ -28,7 +28,7 @@ func (r *Reader) At(ctx context.Context, on clock.Clock, partition int32, offset
 		}
 	}
 	if partition != r.recent.partition || offset < r.recent.from || offset >= r.recent.next {
-		got, err := r.fetchUpTo(ctx, partition, offset, nil, firstBytes)
+		got, err := r.fetchUpTo(ctx, source{partition: partition}, offset, firstBytes)
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			return nil, nil
 		}

@@ -95,19 +95,20 @@ type fetched struct {
 	memory  int   // of the response and its records
 }
 
-// fetchUpTo reads records starting at an offset, with a limit on the size of the response. It may omit records that
-// filter rejects.
-func (r *Reader) fetchUpTo(ctx context.Context, partition int32, offset int64, filter Filter, bytes int64) (out fetched, err error) {
+// fetchUpTo reads records starting at an offset, with a limit on the size of the response. It finds the leader of
+// the source itself.
+func (r *Reader) fetchUpTo(ctx context.Context, at source, offset, bytes int64) (out fetched, err error) {
 	for try := 0; ; try++ {
-		leader, id, known := r.leader(partition)
+		var known bool
+		at.leader, at.id, known = r.leader(at.partition)
 		if !known {
-			return out, fmt.Errorf("topic %s has no partition %d", r.Topic, partition)
+			return out, fmt.Errorf("topic %s has no partition %d", r.Topic, at.partition)
 		}
-		if leader >= 0 {
+		if at.leader >= 0 {
 			if r.RateMax > 0 {
 				bytes = min(bytes, r.RateMax) // otherwise a rate-limited search would show nothing for a long time
 			}
-			out, err = r.awaitRecords(ctx, source{leader, id, partition, filter}, offset, int32(bytes))
+			out, err = r.awaitRecords(ctx, at, offset, int32(bytes))
 		} else {
 			err = kerr.LeaderNotAvailable
 		}
@@ -137,7 +138,7 @@ func (r *Reader) awaitRecords(ctx context.Context, at source, offset int64, byte
 func (r *Reader) First(ctx context.Context, leader int32, id kadm.TopicID, partition int32, offset int64) (*Record, int64, error) {
 	bytes := int32(1) // a response always has a whole batch, which usually suffices
 	for range firstFetchesMax {
-		got, err := r.fetchFrom(ctx, source{leader, id, partition, nil}, offset, bytes)
+		got, err := r.fetchFrom(ctx, source{leader: leader, id: id, partition: partition}, offset, bytes)
 		if errors.Is(err, errWithheld) {
 			return nil, offset, nil
 		}
@@ -158,6 +159,7 @@ type source struct {
 	id        kadm.TopicID
 	partition int32
 	filter    Filter // if not nil, batches without a match may be omitted
+	room      *room  // if not nil, it must cover the decoded records
 }
 
 // fetchFrom reads records from a leader. It always starts with a read_committed request, because
@@ -245,19 +247,25 @@ func (r *Reader) parse(at source, raw *kmsg.FetchResponseTopicPartition, offset 
 	out.memory = out.bytes
 	decompressor := r.decompressor()
 	if at.filter != nil && r.Committed { // otherwise the filter could depend on Record.Transaction
-		p := pruner{filter: at.filter, decompressor: decompressor, record: Record{Partition: at.partition, decoder: r.decoder(), formats: r.Formats}}
+		p := pruner{filter: at.filter, decompressor: decompressor, room: at.room}
+		p.record = Record{Partition: at.partition, decoder: r.decoder(), formats: r.Formats}
 		raw.RecordBatches, out.next = p.prune(raw.RecordBatches)
 	}
+	var denied error
+	charge := func(size fetchlimit.Size) error {
+		out.memory += size.Memory()
+		denied = at.room.cover(out.memory)
+		return denied
+	}
 	parse := func(isolation kgo.IsolationLevel, markers bool) ([]*kgo.Record, error) {
-		part := decompressor.Parse(kgo.ProcessFetchPartitionOpts{
+		part := decompressor.ParseCharged(kgo.ProcessFetchPartitionOpts{
 			Offset: offset, IsolationLevel: isolation, KeepControlRecords: markers, Topic: r.Topic, Partition: at.partition,
-		}, raw)
+		}, raw, charge)
 		if part.Cut { // batches that were pruned can follow the ones that were not parsed
 			out.next = offset
 		}
 		out.next = max(out.next, part.Next, offset)
-		out.memory += part.Memory
-		return part.Records, part.Err
+		return part.Records, cmp.Or(denied, part.Err) // both calls must parse the same batches
 	}
 	if readCommitted {
 		out.committed, err = parse(kgo.ReadCommitted(), false)

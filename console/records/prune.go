@@ -23,6 +23,7 @@ const (
 type pruner struct {
 	filter       Filter
 	decompressor kgo.Decompressor
+	room         *room
 	record       Record // load changes only the fields that differ between records
 	decoded      [2]Decoded
 	raw          kmsg.Record
@@ -50,12 +51,12 @@ func (p *pruner) prune(data []byte) (kept []byte, next int64) {
 	return append(kept, data...), next
 }
 
-// mayMatch reports whether a batch has a matching record or is malformed.
+// mayMatch reports whether a batch has a matching record, is malformed, or does not fit into memory.
 func (p *pruner) mayMatch(batch *kmsg.RecordBatch) bool {
 	data := batch.Records
 	if codec := kgo.CompressionCodecType(batch.Attributes & codecMask); codec != kgo.CodecNone {
 		var err error
-		if data, err = p.decompressor.Decompress(data, codec); err != nil {
+		if data, err = p.decompressor.Decompress(data, codec); err != nil || p.room.cover(len(data)) != nil {
 			return true
 		}
 	}

@@ -185,10 +185,10 @@ func (s *search) read(ctx context.Context, part Range, pass func([]*Record)) {
 
 // fetchMatching fetches from an offset and keeps the records that are in the range and match the
 // filter.
-func (s *search) fetchMatching(ctx context.Context, part Range, at int64, bytesMax int) (fetched, error) {
+func (s *search) fetchMatching(ctx context.Context, part Range, at int64, bytesMax int, room *room) (fetched, error) {
 	s.working <- struct{}{}
 	defer func() { <-s.working }()
-	got, err := s.fetchUpTo(ctx, part.Partition, at, s.q.Filter, int64(bytesMax))
+	got, err := s.fetchUpTo(ctx, source{partition: part.Partition, filter: s.q.Filter, room: room}, at, int64(bytesMax))
 	got.records = slices.DeleteFunc(got.records, func(r *Record) bool {
 		return r.Offset >= part.To || s.q.Filter != nil && !s.q.Filter(r)
 	})
