@@ -63,6 +63,7 @@ func (c *conn) update(change func()) {
 
 // Write sends one request.
 func (c *conn) Write(p []byte) (int, error) {
+	isOwn := false // a fetch of the application says nothing about the client's buffers
 	c.update(func() {
 		if c.role == connecting || c.role == other {
 			return
@@ -73,8 +74,12 @@ func (c *conn) Write(p []byte) (int, error) {
 			return
 		}
 		c.role = fetching
+		isOwn = isFetch && maxWait == c.limiter.gate.maxWait
 		c.outstanding = append(c.outstanding, request{isFetch && c.limiter.gate.applies(maxWait), version})
 	})
+	if isOwn {
+		c.limiter.requested(c.broker)
+	}
 	return c.Conn.Write(p)
 }
 

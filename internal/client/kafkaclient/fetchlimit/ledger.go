@@ -30,6 +30,7 @@ type responses struct {
 	previous int // the memory of the response before it, if the application may still use its records
 	// finished reports that the application has come back to an empty client since the last batch.
 	finished bool
+	screened bool // the current response was counted before the client got it
 	// undecoded counts the admitted batches that the client has yet to decode. It looks empty until then.
 	undecoded int
 	ready     expansions
@@ -70,7 +71,7 @@ func (l *ledger) requested(broker int32) {
 	}
 	r.current = response{}
 	r.reserved = 0
-	r.undecoded, r.ready = 0, nil
+	r.screened, r.undecoded, r.ready = false, 0, nil
 }
 
 // reserve records that the client starts to read a response.
@@ -91,7 +92,7 @@ func (l *ledger) reserved() (bytes int) {
 // screening records that a response has been read. It returns the turn of its partitions.
 func (l *ledger) screening(broker int32) (turn int) {
 	r := l.of(broker)
-	r.wanted = 0
+	r.screened, r.wanted = true, 0
 	return r.turn
 }
 

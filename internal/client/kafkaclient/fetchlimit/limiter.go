@@ -6,10 +6,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/budget"
 )
@@ -78,16 +76,13 @@ func (l *Limiter) OnClientClosed(*kgo.Client) {
 	l.closed = true
 }
 
-// OnBrokerWrite implements kgo.HookBrokerWrite.
-func (l *Limiter) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	if key != kmsg.Fetch.Int16() {
-		return
-	}
+// requested records that the client fetches again from a broker, and thus buffers nothing of it.
+func (l *Limiter) requested(broker int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	held, _ := l.ledger.held()
-	used := max(held, l.ledger.of(broker.NodeID).current.expanded)
-	l.ledger.requested(broker.NodeID)
+	used := max(held, l.ledger.of(broker).current.expanded)
+	l.ledger.requested(broker)
 	l.fit(used)
 	l.settle()
 	l.resize()
@@ -130,9 +125,14 @@ func (l *Limiter) resize() {
 }
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
-func (l *Limiter) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ int32, _ kgo.FetchBatchMetrics) {
+func (l *Limiter) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if !l.ledger.of(broker.NodeID).screened { // the client has fetched before the gate knew that it consumes
+		l.open()
+		size := Size{Bytes: batch.UncompressedBytes, records: batch.NumRecords}
+		l.ledger.received(broker.NodeID, batch.CompressedBytes, size.Memory())
+	}
 	l.ledger.decoded(broker.NodeID)
 	l.settle()
 }

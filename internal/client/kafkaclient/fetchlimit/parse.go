@@ -1,7 +1,9 @@
 package fetchlimit
 
 import (
+	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,6 +61,24 @@ func (d *Decompressor) ParseCharged(
 		p.Expansion = 1 + c.memory/c.fetched
 	}
 	return p
+}
+
+// StartsWith reports whether the header of a response's first batch proves that a committed record or a control
+// record has an offset. It decodes no record. If it returns false, such a record may still exist.
+func StartsWith(raw *kmsg.FetchResponseTopicPartition, offset int64) bool {
+	for b := range batchesOf(raw.RecordBatches) {
+		if b.isLegacy() {
+			return false
+		}
+		first, last := int64(binary.BigEndian.Uint64(b)), b.lastOffset()
+		isWhole := int64(binary.BigEndian.Uint32(b[countAt:])) == last-first+1 // compaction has removed nothing
+		producer := int64(binary.BigEndian.Uint64(b[producerAt:]))
+		mayBeAborted := func(t kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
+			return t.ProducerID == producer && t.FirstOffset <= last
+		}
+		return first <= offset && offset <= last && isWhole && !slices.ContainsFunc(raw.AbortedTransactions, mayBeAborted)
+	}
+	return false
 }
 
 // cutPlain returns the start of data that has enough uncompressed batches from an offset, and the size of those.

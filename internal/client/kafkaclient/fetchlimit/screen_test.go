@@ -130,3 +130,25 @@ func TestBatchWithTooManyHeadersFails(t *testing.T) {
 		t.Errorf("got %d records, and the error %v", len(got.Records), got.Err)
 	}
 }
+
+func TestStartsWith(t *testing.T) {
+	whole := shape{3, 0, kgo.ZstdCompression()}.encode(10)
+	compacted := bytes.Clone(whole)
+	compacted[countAt+3]--
+	aborted := []kmsg.FetchResponseTopicPartitionAbortedTransaction{{FirstOffset: 4}}
+	for name, c := range map[string]struct {
+		raw    kmsg.FetchResponseTopicPartition
+		offset int64
+		want   bool
+	}{
+		"inside":    {kmsg.FetchResponseTopicPartition{RecordBatches: whole}, 12, true},
+		"before":    {kmsg.FetchResponseTopicPartition{RecordBatches: whole}, 9, false},
+		"after":     {kmsg.FetchResponseTopicPartition{RecordBatches: whole}, 13, false},
+		"compacted": {kmsg.FetchResponseTopicPartition{RecordBatches: compacted}, 11, false},
+		"aborted":   {kmsg.FetchResponseTopicPartition{RecordBatches: whole, AbortedTransactions: aborted}, 10, false},
+	} {
+		if got := StartsWith(&c.raw, c.offset); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

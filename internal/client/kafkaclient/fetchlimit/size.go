@@ -64,6 +64,8 @@ const (
 	magicAt             = 16
 	flagsAt             = 22 // the low byte of the attributes
 	lastOffsetDeltaAt   = 23
+	producerAt          = 43
+	countAt             = 57
 	recordsAt           = 61
 	codecMask           = 0x07
 )
