@@ -241,6 +241,7 @@ func (x *transient) poll(ctx context.Context) error {
 }
 
 func (x *transient) add(f *feed, records []*kgo.Record) error {
+	f.task.Reserve(f.topic, len(records))
 	for _, r := range records {
 		if x.cfg.ToEnd && r.Offset >= f.end {
 			f.pass(f.end)

@@ -1,6 +1,9 @@
 package engine
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // Stalled reports whether the queued records of the task wait for another source or for slower partitions.
 func (t *Task) Stalled() bool { return t.Queued() > 0 && t.earliest() == nil }
@@ -27,6 +30,15 @@ func (t *Task) Unqueue(topic string) int64 {
 	in.keep(1)
 	in.added, in.bytes = in.queue[0].Offset+1, in.queue[0].bytes()
 	return in.added
+}
+
+// Reserve makes room for further records of a source. Trim may free a queue after each poll, and growing it again
+// record by record would allocate five times as much.
+func (t *Task) Reserve(topic string, records int) {
+	in := t.input(topic)
+	if in.len() == 0 { // push reuses the start of any other queue only when that is full
+		in.queue = slices.Grow(in.queue, records)
+	}
 }
 
 // keep replaces the queue by its first n records.
