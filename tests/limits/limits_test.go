@@ -35,7 +35,8 @@ type dimension struct {
 
 func dimensions() []dimension {
 	return slices.Concat(
-		consoleDimensions(), registryDimensions(), requestDimensions(), mirrorDimensions(), readerDimensions())
+		consoleDimensions(), registryDimensions(), requestDimensions(), mirrorDimensions(), readerDimensions(),
+		denseDimensions())
 }
 
 // TestDimensions checks that no service restarts or exceeds its memory limit, and that its CPU time grows in

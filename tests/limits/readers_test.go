@@ -24,6 +24,32 @@ type backlog struct {
 	codec               kgo.CompressionCodec
 }
 
+// dense is a backlog whose decoded records are many times larger than their uncompressed bytes.
+type dense struct {
+	backlog
+	headers int  // of each record
+	tiny    bool // only the record that a filter matches has a value
+}
+
+func denseDimensions() []dimension {
+	headers := func(n int) dense {
+		return dense{backlog: backlog{3, 1, 3500, 0, n, kgo.ZstdCompression()}, headers: 50}
+	}
+	plainHeaders := func(n int) dense {
+		return dense{backlog: backlog{3, 1, 3000, 0, n, kgo.NoCompression()}, headers: 50}
+	}
+	tiny := func(n int) dense { return dense{backlog: backlog{2, 2, 90_000, 0, n, kgo.NoCompression()}, tiny: true} }
+	of := func(name, service string, usual int, shape func(int) dense, read func(backlog, *site)) dimension {
+		write := func(s *site, size int) { shape(size).write(s) }
+		return dimension{name, []string{service}, usual, write, func(s *site, size int) { read(shape(size).backlog, s) }}
+	}
+	return []dimension{
+		of("headers", "sql", 10, headers, backlog.scan),
+		of("uncompressed-headers", "connect", 8, plainHeaders, backlog.sink),
+		of("tiny-records", "sql", 10, tiny, backlog.scan),
+	}
+}
+
 func readerDimensions() (all []dimension) {
 	zstd, none := kgo.ZstdCompression(), kgo.NoCompression()
 	shapes := []struct {
@@ -59,18 +85,29 @@ func (b backlog) value(i int) []byte {
 	return fmt.Appendf(nil, `{"id":%d,"text":"%s"}`, 10_000+i, strings.Repeat("x", b.padding))
 }
 
-func (b backlog) write(s *site) {
+func (b backlog) write(s *site) { dense{backlog: b}.write(s) }
+
+func (b dense) write(s *site) {
 	s.createTopic("orders", b.partitions)
 	client := s.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing(),
-		kgo.ProducerBatchCompression(b.codec), kgo.ProducerBatchMaxBytes(32<<20))
+		kgo.ProducerBatchCompression(b.codec), kgo.ProducerBatchMaxBytes(64<<20), kgo.MaxBufferedRecords(100_000))
 	var values [][]byte
 	for i := range b.records {
 		values = append(values, b.value(i))
+	}
+	if b.tiny {
+		clear(values)
+		values[5] = b.value(5)
+	}
+	var headers []kgo.RecordHeader
+	for i := range b.headers {
+		headers = append(headers, kgo.RecordHeader{Key: fmt.Sprint(i), Value: []byte("v")})
 	}
 	for batch := range b.partitions * b.batches {
 		promise := kgo.AbortingFirstErrPromise(client)
 		for _, value := range values {
 			record := &kgo.Record{Topic: "orders", Partition: int32(batch % b.partitions), Value: value}
+			record.Headers = headers
 			client.Produce(s.t.Context(), record, promise.Promise())
 		}
 		s.must(client.Flush(s.t.Context()))
