@@ -45,8 +45,10 @@ type queues struct {
 // throttle limits the size of the tasks' queues.
 func (s *session) throttle() {
 	stalled, total, fetching := map[*engine.Task]bool{}, 0, false
+	working := 0 // the queues that shrink without further records
 	for _, t := range s.running() {
 		if !t.Stalled() {
+			working += queuedBytes(t)
 			continue
 		}
 		t.CopyQueues()
@@ -56,11 +58,11 @@ func (s *session) throttle() {
 		}
 		_, _, _, waits := t.Waits()
 		fetching = fetching || waits
-		for _, source := range t.Sub.Sources {
-			total += t.QueuedBytes(source.Topic)
-		}
+		total += queuedBytes(t)
 	}
-	limit := max(queuesBytesMin, s.queues.account.Fit(total))
+	granted := s.queues.account.Fit(total)
+	s.queues.account.Exceeds(max(0, working-granted)) // the next poll ends the client's charge for these records
+	limit := max(queuesBytesMin, granted)
 	switch {
 	case total <= limit:
 		s.queues.crowdedUntil = time.Time{}
@@ -73,6 +75,13 @@ func (s *session) throttle() {
 		s.unqueue(stalled)
 	}
 	s.steer(stalled, min(queueBytesMax, limit))
+}
+
+func queuedBytes(t *engine.Task) (bytes int) {
+	for _, source := range t.Sub.Sources {
+		bytes += t.QueuedBytes(source.Topic)
+	}
+	return bytes
 }
 
 // hasSurplus reports whether a task has more records than unqueue would leave it.
