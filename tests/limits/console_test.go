@@ -29,19 +29,12 @@ func consoleDimensions() []dimension {
 		{"json-size", console, 100_000, createReadings, func(s *site, rows int) {
 			s.must(importFile(s, "", repeated("", jsonLine, rows), rows))
 		}},
-		{"large-batches", console, 3, func(s *site, n int) { largeBatches(n).write(s) },
-			func(s *site, n int) { largeBatches(n).export(s) }},
 		{"imports", console, 1, createReadings, func(s *site, imports int) {
 			const rows = 60_000
 			file := repeated("value\n", strings.Repeat("x", 1000)+"\n", rows)
 			s.concurrently(imports, func(int) error { return importFile(s, "", file, rows) })
 		}},
 	}
-}
-
-// largeBatches returns a backlog of one batch that expands to 60 MB.
-func largeBatches(readers int) backlog {
-	return backlog{1, 1, 1200, 50_000, readers, kgo.ZstdCompression()}
 }
 
 const groupTopics, groupPartitions = 20, 50

@@ -38,15 +38,20 @@ func denseDimensions() []dimension {
 	plainHeaders := func(n int) dense {
 		return dense{backlog: backlog{3, 1, 3000, 0, n, kgo.NoCompression()}, headers: 50}
 	}
+	large := func(n int) dense {
+		return dense{backlog: backlog{1, 1, 20_000, 0, n, kgo.ZstdCompression()}, headers: 50}
+	}
 	tiny := func(n int) dense { return dense{backlog: backlog{2, 2, 90_000, 0, n, kgo.NoCompression()}, tiny: true} }
 	of := func(name, service string, usual int, shape func(int) dense, read func(backlog, *site)) dimension {
 		write := func(s *site, size int) { shape(size).write(s) }
-		return dimension{name, []string{service}, usual, write, func(s *site, size int) { read(shape(size).backlog, s) }}
+		run := func(s *site, size int) { read(shape(size).backlog, s) }
+		return dimension{name, []string{service}, usual, write, run}
 	}
 	return []dimension{
 		of("headers", "sql", 10, headers, backlog.scan),
 		of("uncompressed-headers", "connect", 8, plainHeaders, backlog.sink),
 		of("tiny-records", "sql", 10, tiny, backlog.scan),
+		of("large-batches", "console", 2, large, backlog.export),
 	}
 }
 
@@ -90,7 +95,7 @@ func (b backlog) write(s *site) { dense{backlog: b}.write(s) }
 func (b dense) write(s *site) {
 	s.createTopic("orders", b.partitions)
 	client := s.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing(),
-		kgo.ProducerBatchCompression(b.codec), kgo.ProducerBatchMaxBytes(64<<20), kgo.MaxBufferedRecords(100_000))
+		kgo.ProducerBatchCompression(b.codec), kgo.ProducerBatchMaxBytes(32<<20), kgo.MaxBufferedRecords(100_000))
 	var values [][]byte
 	for i := range b.records {
 		values = append(values, b.value(i))

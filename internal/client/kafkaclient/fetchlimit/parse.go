@@ -49,7 +49,8 @@ func (d *Decompressor) ParseCharged(
 	first.RecordBatches, plain = cutPlain(raw.RecordBatches, at.Offset)
 	err := c.admit(plain)
 	if err != nil {
-		return Parsed{FetchPartition: kgo.FetchPartition{Partition: raw.Partition, Err: err}, Next: at.Offset, Cut: true}
+		p.Partition, p.Err, p.Next, p.Cut = raw.Partition, err, at.Offset, true
+		return p
 	}
 	p.FetchPartition, p.Next = kgo.ProcessFetchPartition(at, &first, c, c.count)
 	if c.stopped && p.Next > at.Offset {
@@ -76,7 +77,8 @@ func StartsWith(raw *kmsg.FetchResponseTopicPartition, offset int64) bool {
 		mayBeAborted := func(t kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
 			return t.ProducerID == producer && t.FirstOffset <= last
 		}
-		return first <= offset && offset <= last && isWhole && !slices.ContainsFunc(raw.AbortedTransactions, mayBeAborted)
+		isVisible := isWhole && !slices.ContainsFunc(raw.AbortedTransactions, mayBeAborted)
+		return isVisible && first <= offset && offset <= last
 	}
 	return false
 }

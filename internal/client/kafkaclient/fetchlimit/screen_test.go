@@ -52,9 +52,9 @@ func (s shape) encode(offset int64) []byte {
 		record.Length = int32(len(record.AppendTo(nil)) - 1)
 		records = record.AppendTo(records)
 	}
-	batch := kmsg.RecordBatch{
-		FirstOffset: offset, Magic: 2, NumRecords: int32(s.records), LastOffsetDelta: int32(s.records - 1), Records: records,
-	}
+	count := int32(s.records)
+	batch := kmsg.RecordBatch{FirstOffset: offset, Magic: 2, NumRecords: count, LastOffsetDelta: count - 1}
+	batch.Records = records
 	if s.codec != kgo.NoCompression() {
 		compressor, _ := kgo.DefaultCompressor(s.codec)
 		data, codec := compressor.Compress(new(bytes.Buffer), records)
