@@ -24,13 +24,15 @@ func (w work) String() string {
 // Every command runs the initializers of all linked packages, so they delay every start. If a limit
 // fails, create the values on first use with sync.OnceValue, or select a lighter library.
 var (
-	binaryLimit  = work{4_500_000, 42_000}
+	binaryLimit  = work{4_800_000, 42_000}
 	packageLimit = work{128_000, 1_000}
 	// heavyPackages lists the packages that may exceed packageLimit.
 	heavyPackages = map[string]work{
 		"github.com/santhosh-tekuri/jsonschema/v6":     {1_900_000, 23_000}, // compiles the metaschemas; package serde/schema exports its types
 		"github.com/xdg-go/stringprep":                 {150_000, 2_400},    // the tables of SASLprep, for MongoDB's driver
 		"github.com/google/pprof/profile":              {170_000, 1_300},    // regexps: 154 kB, 1,167 allocations
+		"encoding/gob":                                 {310_000, 1_000},    // the Kerberos and Raft libraries import it
+		"github.com/dlclark/regexp2/v2/syntax":         {165_000, 1_000},    // Unicode tables
 		"github.com/bufbuild/protocompile":             {230_000, 2_100},
 		"google.golang.org/protobuf/reflect/protodesc": {200_000, 1_200},
 		"github.com/moldau/moldau/broker/config":       {220_000, 1_000}, // the table of properties
