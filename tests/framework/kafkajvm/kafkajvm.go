@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/apachekafka"
@@ -125,19 +124,13 @@ func jarsIn(dir string) Jars {
 	return Jars{Launcher: apachekafka.Launcher{Jars: dir, Flags: []string{"-Xmx512m", "-XX:TieredStopAtLevel=1"}}}
 }
 
-// fetches maps each project to its only download, so that the tests of a package do not repeat one that fails.
-var fetches sync.Map
-
 // fetch copies the dependencies of a Maven project to a directory below bin/peers.
 func fetch(project string) (string, error) {
-	download, _ := fetches.LoadOrStore(project, sync.OnceValues(func() (string, error) {
-		root, err := node.Root()
-		if err != nil {
-			return "", err
-		}
-		return install.Jars(root, project)
-	}))
-	return download.(func() (string, error))()
+	root, err := node.Root()
+	if err != nil {
+		return "", err
+	}
+	return install.Jars(root, project)
 }
 
 // Run runs the main class to completion and returns its standard output.
