@@ -185,6 +185,9 @@ func (r *run) shareProgress(key shareKey, lives map[shareKey]*shareLife, limit i
 			count, since = f.Count, f.op.Invoke
 		}
 	}
+	if count == 0 && r.maybeAborted(r.appends[key.value]) { // the default isolation level skips it
+		return 0, true
+	}
 	acknowledged := slices.ContainsFunc(life.acks, func(s shareStep) bool { return s.Ack.Completes() })
 	return count, acknowledged || int(count)+r.shareUnseen(key.group, key.part, since, by) >= int(limit)
 }
