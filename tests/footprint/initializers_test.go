@@ -31,7 +31,7 @@ var (
 		"github.com/santhosh-tekuri/jsonschema/v6":     {1_900_000, 23_000}, // compiles the metaschemas; package serde/schema exports its types
 		"github.com/xdg-go/stringprep":                 {150_000, 2_400},    // the tables of SASLprep, for MongoDB's driver
 		"github.com/google/pprof/profile":              {170_000, 1_300},    // regexps: 154 kB, 1,167 allocations
-		"encoding/gob":                                 {310_000, 1_000},    // the Kerberos and Raft libraries import it
+		"encoding/gob":                                 {310_000, 1_000},    // for Kerberos and Raft
 		"github.com/dlclark/regexp2/v2/syntax":         {165_000, 1_000},    // Unicode tables
 		"github.com/bufbuild/protocompile":             {230_000, 2_100},
 		"google.golang.org/protobuf/reflect/protodesc": {200_000, 1_200},
