@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/cluster/prober"
 	"github.com/moldau/moldau/broker/cluster/quorum"
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
+	"github.com/moldau/moldau/broker/cluster/slowlink"
 	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
@@ -115,6 +116,7 @@ type Broker struct {
 	access       *access.Access
 	logins       *access.Logins
 	tls          *tlsnet.Layer
+	toNodes      transport.Network                // cfg.Network, with timeouts that adapt to distant nodes
 	salted       sasl.Memo                        // caches salted passwords for authenticating to other nodes
 	published    atomic.Pointer[published.Holder] // holder, for goroutines that may run before holder is set
 	listenerGate *listenerGate                    // handler of the controller listener
@@ -220,7 +222,7 @@ func New(cfg Config) (*Broker, error) {
 	}
 	l, memory := life.New(), cfg.planMemory()
 	b := &Broker{
-		tls: tlsnet.New(memory.tls), memory: memory,
+		tls: tlsnet.New(memory.tls), memory: memory, toNodes: slowlink.Over(cfg.Network, cfg.Clock),
 		cfg: cfg, internal: memnet.NewUntil(cfg.Clock, l.Over()), life: l,
 		listenerGate: &listenerGate{events: cfg.Events}, ready: make(chan struct{}), failed: make(chan error, 1), stop: make(chan struct{}),
 		lag: status.NewLag(), waits: waits.NewBoard(cfg.Clock), tails: tail.NewArena(cfg.tailBytes(), cfg.Tuning.TailChunkBytes),

@@ -222,9 +222,9 @@ func (b *Broker) toControllers() transport.Network { return b.secureTo(b.cfg.Set
 
 func (b *Broker) secureTo(to config.Between) transport.Network {
 	if !to.TLS && !to.SASL {
-		return b.cfg.Network
+		return b.toNodes
 	}
-	return &peerNetwork{Network: b.cfg.Network, to: to, layer: b.tls, security: b.cfg.Security, entropy: b.cfg.Entropy, own: &b.salted}
+	return &peerNetwork{Network: b.toNodes, to: to, layer: b.tls, security: b.cfg.Security, entropy: b.cfg.Entropy, own: &b.salted}
 }
 
 // Dial connects and authenticates. The timeout applies to each step.
