@@ -84,7 +84,13 @@ func Histories() []Plant {
 		{
 			Name: "history-kafka-15489", Scenario: "controller-minority", By: []string{"liveness"},
 			About: "an active controller does not notice that it is isolated",
-			Edits: []Edit{{"broker/cluster/raftmeta/transport.go", "Transport.AppendEntries", "err := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))", "if len(args.Entries) == 0 {\ngo func() { _ = t.NetworkTransport.AppendEntries(id, target, args, new(raft.AppendEntriesResponse)) }()\nresp.Term, resp.Success = args.Term, true\nreturn nil\n}\nerr := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))"}},
+			Edits: []Edit{{"broker/cluster/raftmeta/transport.go", "Transport.appendEntries", "target := raft.ServerAddress(id)",
+				`target := raft.ServerAddress(id)
+if len(args.Entries) == 0 {
+go func() { _ = t.NetworkTransport.AppendEntries(id, target, args, new(raft.AppendEntriesResponse)) }()
+resp.Term, resp.Success = args.Term, true
+return nil
+}`}},
 		},
 		{
 			Name: "history-raft-figure-8", Scenario: "older-entry-is-replaced",

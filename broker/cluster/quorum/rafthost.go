@@ -104,6 +104,7 @@ func (q *Quorum) newInstance(generation int, lone, takesPart bool) (*instance, e
 	}
 	if !lone {
 		transport.Silence = q.cfg.leaderTimeout()
+		transport.Lease = q.cfg.RaftLease
 	}
 	if inst.transport, err = raftmeta.NewTransport(transport); err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/moldau/moldau/broker/cluster/patience"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/net/transport"
@@ -26,6 +27,9 @@ const (
 	// claimGrace is how long a process that repeats its claim waits for more responses after the
 	// first. Raft sends nothing during that time, and another server may be down.
 	claimGrace = 25 * time.Millisecond
+	// claimPatienceMax limits how much longer a claim waits for its response after earlier rounds have failed. On a
+	// slow and secured link, the search for another process takes many round trips.
+	claimPatienceMax = 8 * time.Second
 	// isolationTimeouts is the number of leader timeouts for which a process may have no contact
 	// with any server before it must repeat its claim. Followers have no contact during an
 	// election.
@@ -52,6 +56,9 @@ type claimState struct {
 	pauses      int           // number of pauses
 	lastContact clock.Mono    // when Raft last had contact with another server
 	lost        chan struct{} // signaled when the claim must be repeated
+	// rounds covers the duration of a call and of a repeated claim. On a slow link, the claim would otherwise be
+	// lost again before each response.
+	rounds patience.Timeout
 	// claimants holds the addresses of the processes that have claimed each server id and were
 	// still present at the next claim. The first claimant wins.
 	claimants map[Peer][]string
@@ -225,12 +232,24 @@ func (s *streamLayer) noteContact(sending bool) {
 	now := s.cfg.Clock.Mono()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now.Sub(s.claims.lastContact) >= isolationTimeouts*s.cfg.Silence {
+	limit := max(isolationTimeouts*max(s.cfg.Silence, time.Duration(s.adapted.Load())), s.claims.rounds.At(now))
+	if now.Sub(s.claims.lastContact) >= limit {
 		s.claims.lose()
 	}
 	if !sending {
 		s.claims.lastContact = now
 	}
+}
+
+// noteRoundTrip records the duration of a call. A leader has no contact between the responses of a distant follower.
+func (s *streamLayer) noteRoundTrip(took time.Duration) {
+	if took < s.cfg.Silence || s.cfg.Silence == 0 {
+		return
+	}
+	now := s.cfg.Clock.Mono()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.claims.rounds.Observe(now, took)
 }
 
 // awaitClaim blocks until Raft may send. It returns an error if the claim is rejected or the
@@ -330,10 +349,18 @@ func (s *streamLayer) claimOnce(servers []raft.Server, began clock.Mono) (what c
 	}
 	what = statusStarting
 	claim, grace := Question{From: s.cfg.Self, To: AnyNode, Incarnation: s.cfg.Incarnation, Address: s.cfg.Address}, time.Duration(0)
+	claim.Patience = min(s.cfg.Clock.Mono().Sub(began), claimPatienceMax)
 	if s.claims.had { // only the claiming goroutine writes it
 		grace = claimGrace
 	}
+	asked := s.cfg.Clock.Mono()
 	results := s.queryAll(addresses, claim, grace)
+	if grace > 0 && slices.ContainsFunc(results, func(a queryResult) bool { return a.err == nil }) {
+		now := s.cfg.Clock.Mono()
+		s.mu.Lock()
+		s.claims.rounds.Needed(now, now.Sub(asked))
+		s.mu.Unlock()
+	}
 	if s.missedRecovery(results) {
 		return statusFenced, ""
 	}

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/moldau/moldau/net/transport"
 )
 
@@ -26,8 +28,9 @@ type raftConn struct {
 	first   []byte // bytes that the listener has already read
 	dialed  bool
 	timeout time.Duration
-	from    Peer         // the peer that dialed, or the zero Peer if this node dialed
-	raft    *streamLayer // set once Raft uses the connection
+	from    Peer          // the peer that dialed, or the zero Peer if this node dialed
+	to      raft.ServerID // the peer that Raft has dialed, or empty
+	raft    *streamLayer  // set once Raft uses the connection
 	closed  func(*raftConn)
 	ended   atomic.Bool
 	done    chan struct{} // closed with the connection
@@ -68,13 +71,17 @@ func (c *raftConn) Read(p []byte) (int, error) {
 // allowed returns the timeout for a call on a dialed connection. It grows with the bytes sent since
 // the last response, which the peer must store. A read resets that count.
 func (c *raftConn) allowed(read bool) time.Duration {
+	timeout := c.timeout
+	if c.to != "" {
+		timeout = c.raft.contacts.callTimeout(c.to)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	sent := c.pending
 	if read {
 		c.pending = 0
 	}
-	return c.timeout * time.Duration(1+sent/raftTimeoutScaleBytes)
+	return timeout + c.timeout*time.Duration(sent/raftTimeoutScaleBytes)
 }
 
 func (c *raftConn) Write(p []byte) (int, error) {

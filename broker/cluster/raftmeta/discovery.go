@@ -23,7 +23,9 @@ const AnyNode = -1
 // learn that node's identity and cluster. It is encoded as a preamble without a target directory,
 // and is the only message on its connection.
 type Question struct {
-	From Peer
+	// Patience lengthens the wait for the response to a claim. It is not sent.
+	Patience time.Duration
+	From     Peer
 	// To is the expected node id of the receiver, or AnyNode.
 	To int32
 	// Voters lists the voter ids of a new cluster according to the sender's configuration. It is
@@ -114,7 +116,7 @@ func Ask(network transport.Network, address string, timeout time.Duration, stop 
 	defer func() { err = errors.Join(err, conn.Close()) }()
 	response := timeout
 	if q.Address != "" {
-		response *= duplicateCheckSteps
+		response = response*duplicateCheckSteps + q.Patience
 	}
 	if err := errors.Join(conn.SetWriteTimeout(timeout), conn.SetReadTimeout(response)); err != nil {
 		return a, fmt.Errorf("query %s: %w", address, err)

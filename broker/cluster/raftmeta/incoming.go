@@ -151,7 +151,7 @@ func (in *incoming) isCandidate(term uint64) bool {
 	if t := r.CurrentTerm(); in.candidateTerm != t {
 		in.candidateTerm, in.candidateSince = t, now
 	}
-	return now.Sub(in.candidateSince) < in.watcher.cfg.Silence
+	return now.Sub(in.candidateSince) < in.watcher.electionTime()
 }
 
 // give passes a request to Raft and reports whether Raft received it.

@@ -2,6 +2,7 @@ package raftmeta
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/moldau/moldau/broker/cluster/patience"
+	"github.com/moldau/moldau/broker/cluster/raftmeta/vigil"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
@@ -54,7 +57,9 @@ type TransportConfig struct {
 	// Raft participates only after checking that no other process has its server id. Zero is for a
 	// single voter and leaves elections to Raft's own timers.
 	Silence time.Duration
-	Clock   clock.Clock
+	// Lease is Raft's LeaderLeaseTimeout, or zero if it equals Silence.
+	Lease time.Duration
+	Clock clock.Clock
 	// OnLeader is called on the first request from a new or reelected leader. It must not block,
 	// and may be nil.
 	OnLeader func()
@@ -84,6 +89,8 @@ type TransportConfig struct {
 	Life *life.Life
 }
 
+func (c *TransportConfig) lease() time.Duration { return cmp.Or(c.Lease, c.Silence) }
+
 // Transport is the Raft transport on the controller listener's port.
 type Transport struct {
 	*raft.NetworkTransport
@@ -93,7 +100,8 @@ type Transport struct {
 	absence     *absence
 	onProgress  func(raft.ServerID, uint64)
 	removeOnEnd func()
-	abstains    atomic.Bool // see Abstain
+	abstains    atomic.Bool   // see Abstain
+	abdicated   atomic.Uint64 // see Abdicate
 
 	mu     sync.Mutex
 	closed bool
@@ -149,7 +157,25 @@ func (t *Transport) preVote(id raft.ServerID, args *raft.RequestPreVoteRequest, 
 		return nil // as if the voter had refused
 	}
 	target := raft.ServerAddress(id)
-	return t.stream.retryStale(target, func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+	return t.canvass(id, func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+}
+
+// call makes a call to a peer, and returns its duration.
+func (t *Transport) call(id raft.ServerID, call func() error) (time.Duration, error) {
+	took, err := t.stream.contacts.timed(id, func() error { return t.stream.retryStale(raft.ServerAddress(id), call) })
+	if err == nil {
+		t.stream.noteRoundTrip(took)
+	}
+	return took, err
+}
+
+// canvass makes a call that is part of an election. Later elections allow for its duration.
+func (t *Transport) canvass(id raft.ServerID, call func() error) error {
+	took, err := t.call(id, call)
+	if err == nil {
+		t.watcher.update(func(now clock.Mono, w *vigil.Watch) { w.Canvassed(now, took) })
+	}
+	return err
 }
 
 // RequestVote requests a vote. A majority has already agreed that the leader is lost, so the
@@ -158,17 +184,34 @@ func (t *Transport) preVote(id raft.ServerID, args *raft.RequestPreVoteRequest, 
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	req := *args // args is shared by the requests to all voters
 	req.LeadershipTransfer = true
-	return t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.RequestVote(id, target, &req, resp) }))
+	t.watcher.update(func(now clock.Mono, w *vigil.Watch) { w.Election(now, req.Term) })
+	return t.report(id, t.canvass(id, func() error { return t.NetworkTransport.RequestVote(id, target, &req, resp) }))
 }
 
 // AppendEntries sends entries or a heartbeat, and records the follower's progress.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *Transport) AppendEntries(
+	id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	// A leader never truncates its log. After it steps down, a replication goroutine may have read
 	// a mix of truncated entries and their replacements, which must not be sent.
 	if r := t.absence.raft.Load(); r != nil && (r.State() != raft.Leader || r.CurrentTerm() != args.Term) {
 		return raft.ErrLeadershipLost
 	}
-	err := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))
+	switch {
+	case args.Term > 0 && args.Term == t.abdicated.Load():
+		return raft.ErrLeadershipLost
+	case isHeartbeat(args):
+		return t.heartbeat(id, args, resp)
+	}
+	return t.appendEntries(id, args, resp)
+}
+
+func (t *Transport) appendEntries(
+	id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	target := raft.ServerAddress(id)
+	_, err := t.call(id, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) })
+	err = t.report(id, err)
 	if err == nil && t.onProgress != nil && resp.Term == args.Term {
 		t.onProgress(id, resp.LastLog)
 	}
@@ -177,7 +220,11 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		t.absence.await(id, args.Term)
 	case err == nil:
 		t.absence.noteResponse(id)
-		if !resp.Success && !resp.NoRetryBackoff && resp.Term == args.Term {
+		full := !resp.Success && !resp.NoRetryBackoff && resp.Term == args.Term
+		if !isHeartbeat(args) {
+			t.stream.contacts.with(id, func(_ clock.Mono, p *contact) { p.full = full })
+		}
+		if full {
 			// The follower could not store the entries, for example because its disk is full. Raft
 			// would double its backoff each time.
 			resp.NoRetryBackoff = true
@@ -235,6 +282,8 @@ func NewTransport(cfg TransportConfig) (*Transport, error) {
 		stop: make(chan struct{}), misses: map[int32]int{}, dials: map[raft.ServerAddress]int{}, advertised: map[Peer]string{}, unreachable: map[raft.ServerID]struct{}{},
 		claims: newClaimState(cfg.Silence == 0 || cfg.TakesPart, now),
 	}
+	stream.contacts = contacts{cfg: &stream.cfg, peers: map[raft.ServerID]*contact{}}
+	stream.claims.rounds = patience.Timeout{Min: cfg.Silence, Max: claimPatienceMax}
 	t := &Transport{stream: stream, onProgress: cfg.OnProgress}
 	t.absence = &absence{clock: cfg.Clock, stop: stream.stop, beats: map[raft.ServerID]uint64{}}
 	t.watcher = newWatcher(t, &cfg, now)
@@ -300,6 +349,9 @@ type streamLayer struct {
 	accepted chan *raftConn
 	stop     chan struct{}
 	stopOnce sync.Once
+	contacts contacts
+	// adapted is the longer of the leader timeout and the time of an election, which the watcher sets.
+	adapted atomic.Int64
 
 	mu          sync.Mutex
 	suspended   bool
@@ -360,6 +412,7 @@ func (s *streamLayer) Dial(to raft.ServerAddress, _ time.Duration) (net.Conn, er
 		return nil, err
 	}
 	c.raft = s
+	c.to = raft.ServerID(to)
 	return c, nil
 }
 

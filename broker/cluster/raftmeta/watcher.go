@@ -31,6 +31,8 @@ type watcher struct {
 	store *Store
 	cfg   *TransportConfig // for the callbacks
 	wake  chan struct{}    // signaled when the state changes
+	// configured has Raft's timeouts for a fast network. Only run uses it.
+	configured raft.ReloadableConfig
 
 	mu          sync.Mutex
 	watch       *vigil.Watch
@@ -48,6 +50,7 @@ func newWatcher(t *Transport, cfg *TransportConfig, now clock.Mono) *watcher {
 		t: t, self: cfg.Self.String(), clock: cfg.Clock, store: cfg.Store, cfg: cfg, wake: make(chan struct{}, 1), outstanding: map[raft.ServerID]bool{},
 		watch: vigil.New(vigil.Config{
 			Self: cfg.Self.String(), Silence: s, Ended: s / silenceEnded, Turn: s / silenceTurn, Yield: s / silenceYield,
+			SilenceMax: timeoutMax,
 		}, now),
 	}
 }
@@ -58,6 +61,27 @@ func (w *watcher) notify() {
 	case w.wake <- struct{}{}:
 	default:
 	}
+}
+
+// update passes an event to the watch, which may change its timeouts.
+func (w *watcher) update(event func(clock.Mono, *vigil.Watch)) {
+	if w == nil {
+		return
+	}
+	now := w.clock.Mono()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before := w.watch.ElectionTime(now)
+	event(now, w.watch)
+	if w.watch.ElectionTime(now) != before {
+		w.notify()
+	}
+}
+
+// electionTime returns how long an election may take.
+func (w *watcher) electionTime() (d time.Duration) {
+	w.update(func(now clock.Mono, watch *vigil.Watch) { d = watch.ElectionTime(now) })
+	return d
 }
 
 // observe records a request that only a leader sends.
@@ -73,6 +97,7 @@ func (w *watcher) observe(rpc raft.RPC) {
 	case *raft.InstallSnapshotRequest:
 		another = w.watch.Heard(now, string(req.ID), req.Term)
 	case *raft.RequestVoteRequest:
+		w.watch.Election(now, req.Term)
 		w.watch.Yield(now)
 	}
 	w.mu.Unlock()
@@ -85,6 +110,7 @@ func (w *watcher) observe(rpc raft.RPC) {
 func (w *watcher) run(r *raft.Raft) {
 	timer := w.clock.NewTimer(0)
 	defer timer.Stop()
+	w.configured = r.ReloadableConfig()
 	for {
 		select {
 		case <-timer.C():
@@ -113,7 +139,10 @@ func (w *watcher) poll(r *raft.Raft) time.Duration {
 	leader, silence := w.watch.Leader(), w.watch.Silence(now)
 	do, next := w.watch.Look(now, voters)
 	term = max(term, w.newest)
+	leaderTimeout, electionTime := w.watch.LeaderTimeout(), w.watch.ElectionTime(now)
 	w.mu.Unlock()
+	w.t.stream.adapted.Store(int64(max(leaderTimeout, electionTime)))
+	w.retime(r, state, leaderTimeout, electionTime)
 	switch do {
 	case vigil.Ask:
 		w.sendPreVotes(voters, term+1)
@@ -123,6 +152,19 @@ func (w *watcher) poll(r *raft.Raft) time.Duration {
 		}
 	}
 	return next
+}
+
+// retime keeps Raft's own timers behind the adapted ones. A leader keeps the configured heartbeat timeout, from which
+// Raft derives the interval of its heartbeats.
+func (w *watcher) retime(r *raft.Raft, state raft.RaftState, leaderTimeout, electionTime time.Duration) {
+	c := w.configured
+	if state == raft.Follower {
+		c.HeartbeatTimeout += leaderTimeout - w.cfg.Silence
+	}
+	c.ElectionTimeout = max(c.ElectionTimeout+electionTime-w.cfg.Silence, c.HeartbeatTimeout)
+	if c != r.ReloadableConfig() {
+		_ = r.ReloadConfig(c) // it is valid, because no timeout is shorter than the configured one
+	}
 }
 
 // abstentionTimeouts is the number of leader timeouts for which an abstaining voter leaves an election to

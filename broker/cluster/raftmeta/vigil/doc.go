@@ -12,6 +12,9 @@
 // remain as a fallback. Pre-vote requests that are early, frequent or unsupported by other voters
 // are harmless.
 //
+// The leader timeout adapts to the gaps between the leader's messages. The timing of elections adapts separately,
+// to slow votes and to elections without a winner.
+//
 // Invariants:
 //   - A voter grants a pre-vote only if the leader timeout has passed for that voter too. A single
 //     voter that cannot receive messages therefore causes no election.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/broker/cluster/patience"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/retry"
 )
@@ -12,12 +13,17 @@ import (
 // second half, so that it detects any pause in them.
 const steps = 10
 
+// probationFactor is the number of election times in which the gaps between a new leader's messages become known.
+const probationFactor = 3
+
 // Config configures a Watch.
 type Config struct {
 	// Self is this voter's name. The voter with the smallest name starts an election first.
 	Self string
 	// Silence is the leader timeout: the time without a message after which the leader is lost.
 	Silence time.Duration
+	// SilenceMax is the limit up to which Silence adapts. Turn and Yield grow in proportion to the time of elections.
+	SilenceMax time.Duration
 	// Ended is the timeout for a leader whose process is known to have exited.
 	Ended time.Duration
 	// Turn is the delay between the elections of successive voters.
@@ -35,6 +41,14 @@ type Watch struct {
 	// since is when the silence started, moved forward by the length of any pauses.
 	since clock.Mono
 	due   clock.Mono // when the next call of Look is due
+
+	// gaps covers the intervals between a leader's messages, and election covers the calls of an election.
+	gaps, election patience.Timeout
+	// timeout is the leader timeout. It changes only with a message, so a leader that is lost stays lost.
+	timeout time.Duration
+	// probation is the time until which a new leader gets as long as its election has needed.
+	probation clock.Mono
+	contested uint64 // the term of the last election that has no known winner, or 0
 
 	others     int           // voters other than this one and the leader
 	need       int           // grants needed for a majority with this voter
@@ -55,7 +69,8 @@ type agreement struct {
 
 // New returns a Watch. Until it sees a leader, it behaves as if the leader had exited.
 func New(cfg Config, now clock.Mono) *Watch {
-	return &Watch{cfg: cfg, since: now, due: now, ended: true}
+	limits := patience.Timeout{Min: cfg.Silence, Max: cfg.SilenceMax}
+	return &Watch{cfg: cfg, since: now, due: now, ended: true, gaps: limits, election: limits, timeout: cfg.Silence}
 }
 
 // Heard records a message from the leader of a term, and reports whether the term is new. Messages
@@ -65,9 +80,57 @@ func (w *Watch) Heard(now clock.Mono, leader string, term uint64) (newTerm bool)
 		return false
 	}
 	newTerm = term > w.term
+	w.adapt(now, newTerm, leader)
+	if term >= w.contested {
+		w.contested = 0
+	}
 	w.leader, w.term, w.ended, w.since = leader, term, false, now
 	w.retryAt, w.backoff, w.asking, w.agreed = now, 0, now, nil
 	return newTerm
+}
+
+// adapt sets the leader timeout at a message from the leader.
+func (w *Watch) adapt(now clock.Mono, newTerm bool, leader string) {
+	if newTerm {
+		w.probation = now.Add(probationFactor * w.election.At(now))
+	} else if leader != w.cfg.Self {
+		w.gaps.Observe(now, w.Silence(now))
+	}
+	w.timeout = w.gaps.At(now)
+	if now < w.probation {
+		w.timeout = max(w.timeout, w.election.At(now))
+	}
+}
+
+// Election records that this voter or another is a candidate in a term. If the previous election has had no winner,
+// the following ones get more time.
+func (w *Watch) Election(now clock.Mono, term uint64) {
+	if term <= max(w.contested, w.term) {
+		return
+	}
+	if w.contested > 0 {
+		w.election.Failed(now)
+	}
+	w.contested = term
+}
+
+// Canvassed records how long a voter took to respond to a request for a pre-vote or a vote. A response that comes after
+// the election is ignored, because the election did not need it.
+func (w *Watch) Canvassed(now clock.Mono, took time.Duration) {
+	if now.Sub(w.since) >= took {
+		w.election.Needed(now, took)
+	}
+}
+
+// LeaderTimeout returns the time without a message after which a running leader is lost.
+func (w *Watch) LeaderTimeout() time.Duration { return w.timeout }
+
+// ElectionTime returns the time that an election may take.
+func (w *Watch) ElectionTime(now clock.Mono) time.Duration { return w.election.At(now) }
+
+// scaled returns a duration of the Config in proportion to the time of elections.
+func (w *Watch) scaled(now clock.Mono, d time.Duration) time.Duration {
+	return time.Duration(float64(d) * (float64(w.election.At(now)) / float64(w.cfg.Silence)))
 }
 
 // Ended records that a leader's process has exited.
@@ -90,7 +153,7 @@ func (w *Watch) limit() time.Duration {
 	if w.ended {
 		return w.cfg.Ended
 	}
-	return w.cfg.Silence
+	return w.timeout
 }
 
 // Do is the action that Look returns.
@@ -125,7 +188,7 @@ func (w *Watch) Look(now clock.Mono, voters []string) (do Do, next time.Duration
 			before++
 		}
 	}
-	at := max(w.since.Add(limit+time.Duration(before)*w.cfg.Turn), w.yields)
+	at := max(w.since.Add(limit+time.Duration(before)*w.scaled(now, w.cfg.Turn)), w.yields)
 	if now >= at {
 		do, at = w.act(now)
 	}
@@ -133,7 +196,7 @@ func (w *Watch) Look(now clock.Mono, voters []string) (do Do, next time.Duration
 	if half := w.since.Add(limit / 2); now < half {
 		next = half.Sub(now)
 	}
-	next = min(next, at.Sub(now))
+	next = min(next, at.Sub(now), w.cfg.Silence/2) // the caller detects pauses with the configured timeout
 	w.due = now.Add(next)
 	return do, next
 }
@@ -144,21 +207,21 @@ func (w *Watch) act(now clock.Mono) (do Do, at clock.Mono) {
 	w.agreed = slices.DeleteFunc(w.agreed, func(a agreement) bool { return a.until <= now })
 	if len(w.agreed) >= w.need {
 		w.agreed, w.backoff = nil, 0
-		w.yields = now.Add(w.cfg.Yield) // give Raft time for the election
+		w.yields = now.Add(w.scaled(now, w.cfg.Yield)) // give Raft time for the election
 		return Stand, w.yields
 	}
 	if now < w.retryAt {
 		return Wait, w.retryAt
 	}
 	w.backoff = retry.Between(w.cfg.Turn/4, w.cfg.Silence).Next(w.backoff)
-	w.retryAt, w.asking, w.rejections = now.Add(w.backoff), now.Add(w.cfg.Yield), 0
+	w.retryAt, w.asking, w.rejections = now.Add(w.backoff), now.Add(w.scaled(now, w.cfg.Yield)), 0
 	return Ask, w.retryAt
 }
 
 // Agreed records that a voter granted the pre-vote. Call Look next.
 func (w *Watch) Agreed(now clock.Mono, voter string) {
 	w.agreed = slices.DeleteFunc(w.agreed, func(a agreement) bool { return a.voter == voter })
-	w.agreed = append(w.agreed, agreement{voter, now.Add(w.cfg.Yield / 2)})
+	w.agreed = append(w.agreed, agreement{voter, now.Add(w.scaled(now, w.cfg.Yield) / 2)})
 }
 
 // Refused records that a voter rejected the pre-vote, because it has a leader or would not vote for
@@ -184,4 +247,7 @@ func (w *Watch) Asked(now clock.Mono, by string) bool {
 func (w *Watch) Withdrawn() { w.yields = w.yielded }
 
 // Yield records that another voter is a candidate.
-func (w *Watch) Yield(now clock.Mono) { w.yields, w.agreed = now.Add(w.cfg.Yield), nil }
+func (w *Watch) Yield(now clock.Mono) {
+	w.yields = now.Add(w.scaled(now, w.cfg.Yield))
+	w.agreed = nil
+}
