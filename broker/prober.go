@@ -23,6 +23,7 @@ func (b *Broker) newProber() *prober.Prober {
 		Image:         b.holder.Load,
 		Answered:      func() clock.Mono { return b.uplink.Contact().Answered },
 		Silent:        func() []int32 { return append(b.fetcher.Silent(), b.courier.Silent()...) },
+		Stuck:         func() []int32 { return b.fetcher.Stuck() },
 		Disks:         b.disks,
 		Demotable:     func(img *metaimage.Image) bool { return config.ResolveDemotion(b.layers(img, "")) },
 		OnUnreachable: func(broker int32) { b.courier.Abort(broker) },

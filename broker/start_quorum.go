@@ -50,7 +50,7 @@ func (b *Broker) startQuorum(store *raftmeta.Store) error {
 			RaisedTopics: raisedTopics(b.kinds), FixedTopics: fixedTopics(b.kinds), DeleteTopics: set.DeleteTopics, RebalanceInterval: set.LeaderRebalance,
 			Bootstrap: controller.BootstrapFeatures(), Supported: controller.SupportedFeatures(), Restored: b.restoring.Metadata(),
 			Tokens: controller.TokenConfig(set.Tokens()), FirstLevel: b.cfg.Tuning.FirstLevel,
-			Out: b.cfg.Tuning.Out, AbsentNodes: set.AbsentNodes,
+			Out: b.cfg.Tuning.Out, AbsentNodes: set.AbsentNodes, Adapts: true,
 		},
 		Directory: b.identity.Metadata, Incarnation: b.incarnation,
 		Endpoints: b.controllerEndpoints(), SnapshotBytes: set.MetadataSnapshotBytes,

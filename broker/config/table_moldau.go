@@ -19,7 +19,8 @@ func moldauEntries() []Entry {
 		{Name: "moldau.broker.disconnect.grace.ms", Type: Int, Scope: ScopeBroker, Default: value("100"), Valid: between{0, 60_000}, Importance: Low,
 			Doc: "How long the controller waits to receive a heartbeat from a broker whose connection has closed. After this time it fences the broker without waiting for the session timeout."},
 		{Name: "moldau.broker.cutoff.enable", Type: Boolean, Scope: ScopeBroker, Default: value("true"), Importance: Low,
-			Doc: "Whether a broker without a controller stops naming leaders and accepting writes for replicated partitions, if another broker has a controller or none responds."},
+			Doc: "Whether a broker without a controller stops naming leaders and accepting writes for " +
+				"replicated partitions, if another broker has a controller or most do not respond."},
 		{Name: "moldau.clock.difference.max.ms", Type: Long, Scope: ScopeBroker, Default: value("600000"), Valid: atLeast{1000}, Importance: Low,
 			Doc: "The maximum difference between a node's wall clock and the cluster's median time. A node that exceeds it reports the skew and suspends time-based expiration."},
 		{Name: "moldau.disk.stall.ms", Type: Int, Scope: ScopeBroker, Default: value("1000"), Valid: between{10, 600_000}, Importance: Medium,
@@ -28,7 +29,9 @@ func moldauEntries() []Entry {
 			Doc: "The IDs of stopped nodes that must not delay the upgrade of a cluster below level 4. Set it on " +
 				"all controllers. Such a node stays registered, and can return only with version 0.5.0 or later."},
 		{Name: "moldau.demotion.enable", Type: Boolean, Scope: ScopeBroker, Default: value("true"), Dynamic: Cluster, Importance: Medium,
-			Doc: "Whether the controller may demote this broker while its disk or network is much slower than its peers'. A demoted broker gives up its leaderships and leaves the ISRs that can spare it. Setting this to false ends a demotion."},
+			Doc: "Whether the controller may demote this broker while it keeps failing, or while its disk or " +
+				"network is much slower than its peers'. A demoted broker gives up its leaderships and leaves " +
+				"the ISRs that can spare it. Setting this to false ends a demotion."},
 		{Name: "moldau.disk.direct", Type: Boolean, Scope: ScopeBroker, Default: value("true"), Importance: Low,
 			Doc: "Whether the journal and busy partitions bypass the page cache on ext4 and XFS. With false, and on other file systems, all writes use the page cache, which needs more CPU time. The guarantees are the same."},
 		{Name: "moldau.disk.tail.bytes", Type: Long, Scope: ScopeBroker, Default: value("134217728"), Valid: atLeast{0}, Importance: Medium,
@@ -88,9 +91,13 @@ func moldauEntries() []Entry {
 		{Name: "moldau.pyroscope.url", Type: String, Scope: ScopeBroker, Importance: Low,
 			Doc: "The URL of a Pyroscope server to which the node and its services push profiles. If unset, no profiles are pushed."},
 		{Name: "moldau.raft.heartbeat.ms", Type: Int, Scope: ScopeBroker, Default: value("250"), Valid: between{5, 60_000}, Importance: Low,
-			Doc: "The time without contact from the active controller after which another controller starts an election. The election proceeds only if a majority has also lost contact."},
+			Doc: "The time without contact from the active controller after which another controller starts " +
+				"an election. The election proceeds only if a majority has also lost contact. " +
+				"On a link that is too slow for this value, it grows to at most 4 s."},
 		{Name: "moldau.raft.lease.ms", Type: Int, Scope: ScopeBroker, Default: value("250"), Valid: between{5, 60_000}, Importance: Low,
-			Doc: "The time without contact with a majority of voters after which the active controller resigns. Must not exceed moldau.raft.heartbeat.ms."},
+			Doc: "The time without contact with a majority of voters after which the active controller " +
+				"resigns. Must not exceed moldau.raft.heartbeat.ms. " +
+				"On a link that is too slow for this value, it grows to at most 4 s."},
 		{Name: "moldau.request.memory.bytes", Type: Long, Scope: ScopeBroker, Default: value("117440512"), Valid: atLeast{4 << 20}, Importance: Medium,
 			Doc: "The total memory for client requests that are being received or processed. " +
 				"A value that is set is raised to socket.request.max.bytes. " +

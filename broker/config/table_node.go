@@ -14,7 +14,8 @@ func nodeEntries() []Entry {
 			Doc: "The rack or availability zone of this broker, used for rack-aware replica placement."},
 		{Name: "broker.session.timeout.ms", Type: Int, Scope: ScopeBroker, Default: value("300"), Importance: Medium,
 			Kafka: kafkaDefault("9000"), Reason: "Failover is faster.",
-			Doc: "The time without a heartbeat after which the controller fences a broker."},
+			Doc: "The time without a heartbeat after which the controller fences a broker. " +
+				"On a link that is too slow for this value, it grows to at most 3 s."},
 		{Name: "controlled.shutdown.enable", Type: Boolean, Scope: ScopeBroker, Default: value("true"), Importance: Medium,
 			Doc: "Whether a broker transfers partition leadership to other brokers before it shuts down."},
 		{Name: "controller.listener.names", Type: List, Scope: ScopeBroker, Default: value("CONTROLLER"), Importance: High,
@@ -34,7 +35,8 @@ func nodeEntries() []Entry {
 			Doc: "The maximum random backoff before a new election starts."},
 		{Name: "controller.quorum.election.timeout.ms", Type: Int, Scope: ScopeBroker, Default: value("250"), Valid: atLeast{0}, Importance: High,
 			Kafka: kafkaDefault("1000"), Reason: "Failover is faster.",
-			Doc: "The time after which an election without a winner is retried."},
+			Doc: "The time after which an election without a winner is retried. " +
+				"It grows by up to 4 s while elections fail or votes are slow."},
 		{Name: "controller.quorum.fetch.max.bytes", Type: Int, Scope: ScopeBroker, Default: value("1048576"), Valid: atLeast{1}, Importance: Low, Support: Ignored, Why: whyRaft,
 			Doc: "The maximum number of bytes in one fetch from the metadata log."},
 		{Name: "controller.quorum.fetch.snapshot.max.bytes", Type: Int, Scope: ScopeBroker, Default: value("1048576"), Valid: atLeast{1}, Importance: Low, Support: Ignored, Why: whyRaft,

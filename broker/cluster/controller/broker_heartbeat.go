@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/cluster/peerhealth"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
@@ -45,6 +44,13 @@ func (m *Machine) heartbeat(t Times, req *kmsg.BrokerHeartbeatRequest) ([]metare
 		m.sessions.begin(b.BrokerID, b.BrokerEpoch, t.Mono)
 		s = m.sessions.of(b.BrokerID, b.BrokerEpoch)
 	}
+	if s.expired && b.Fenced {
+		m.noteFailure(t, s, t.Mono.Sub(s.lastContact))
+	}
+	if req.CurrentMetadataOffset > s.offset || req.CurrentMetadataOffset >= m.img.Offset() {
+		s.advancedAt = t.Mono
+	}
+	s.adapt(&m.cfg, t.Mono)
 	s.renew(t.Mono, req.WantShutdown)
 	s.offset = max(s.offset, req.CurrentMetadataOffset)
 	m.noteReport(s, req)
@@ -56,7 +62,7 @@ func (m *Machine) heartbeat(t Times, req *kmsg.BrokerHeartbeatRequest) ([]metare
 	reply := kmsg.NewPtrBrokerHeartbeatResponse()
 	reply.IsCaughtUp, reply.IsFenced = req.CurrentMetadataOffset >= b.BrokerEpoch, b.Fenced
 	m.exchangeUsage(t, s, req, reply)
-	peerhealth.SetAvoided(reply, m.avoidance.brokers)
+	m.verdict(t, s).SetOn(reply)
 	if x.heartbeatDirs(t, b, s, req); len(x.records) > 0 {
 		return x.records, reply // the next heartbeat changes the state
 	}
@@ -289,6 +295,9 @@ func (m *Machine) fenceExpired(t Times) (decisions [][]metarecord.Record) {
 	gone := m.expired(t)
 	if len(gone) == 0 || t.Mono < m.fenceFrom {
 		return nil
+	}
+	for _, b := range gone {
+		m.sessions.of(b.BrokerID, b.BrokerEpoch).expired = true
 	}
 	x := m.newBuilder()
 	x.fence(gone...)

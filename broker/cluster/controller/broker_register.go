@@ -267,7 +267,7 @@ func (m *Machine) mayReturn(t Times, b *metaimage.Broker) bool {
 // controller pause does not count as a heartbeat.
 func (m *Machine) heartbeating(t Times, b *metaimage.Broker) bool {
 	s := m.sessions.of(b.BrokerID, b.BrokerEpoch)
-	return s != nil && s.contacted && !s.connBroke && t.Mono < s.lastContact.Add(m.cfg.SessionTimeout)
+	return s != nil && s.contacted && !s.connBroke && t.Mono < s.lastContact.Add(m.cfg.SessionTimeout+s.extension)
 }
 
 // unregisterBroker removes a broker's registration (KIP-631). Its replicas are treated as damaged.

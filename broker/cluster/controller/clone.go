@@ -54,6 +54,9 @@ func (m *Machine) Fingerprint() uint64 {
 			put(v)
 		}
 		buf = fmt.Append(buf, s.report, s.slow, s.slowSince)
+		if m.cfg.Adapts {
+			buf = fmt.Append(buf, s.intervals, s.expired, s.record, s.advancedAt)
+		}
 		put(int64(len(s.corrupt)))
 		for _, r := range s.corrupt {
 			buf = append(buf, r.id.Topic[:]...)

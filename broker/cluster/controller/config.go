@@ -27,6 +27,9 @@ type Config struct {
 
 	// SessionTimeout is how long a broker's session lasts without a heartbeat.
 	SessionTimeout time.Duration
+	// Adapts lets the sessions of distant brokers last longer, and damps brokers that keep failing. Models that judge
+	// one decision at a time leave it unset.
+	Adapts bool
 	// HeartbeatInterval is the interval between broker heartbeats. A Tick that is late by more than
 	// this restarts all sessions.
 	HeartbeatInterval time.Duration

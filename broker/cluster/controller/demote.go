@@ -7,17 +7,14 @@ import (
 	"github.com/moldau/moldau/broker/cluster/peerhealth"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
-const (
-	// demoteAfter is how long a broker must be slow before it is demoted.
-	demoteAfter = 4 * time.Second
-	// restoreAfter is how long a demoted broker must be healthy before the demotion ends.
-	restoreAfter = 30 * time.Second
-)
+// demoteAfter is how long a broker must be slow before it is demoted.
+const demoteAfter = 4 * time.Second
 
 // reviewDemotions starts or ends one demotion (rule C5).
 func (x *decisionBuilder) reviewDemotions(t Times) {
@@ -32,14 +29,59 @@ func (x *decisionBuilder) reviewDemotions(t Times) {
 		lasted := x.measure(t, b, s)
 		switch {
 		case len(x.records) > 0: // the next check counts that demotion
-		case b.Demoted() && x.mustRestore(s, lasted):
-			mark.Hit("controller.demotion-ended")
-			x.setDemotion(b, peerhealth.Ended)
-		case !b.Demoted() && x.mayDemote(s, lasted):
-			mark.Hit("controller.broker-demoted")
-			x.setDemotion(b, s.slow)
+		case b.Demoted():
+			x.reviewDemoted(t, b, s, lasted)
+		default:
+			cause := x.demotionCause(t, s, lasted)
+			if cause != peerhealth.NotSlow && x.mayDemote(s) {
+				mark.Hit("controller.broker-demoted")
+				s.record.Demoted(t.Mono)
+				x.setDemotion(b, cause)
+			}
 		}
 	}
+}
+
+// reviewDemoted ends a demotion if the broker has recovered or is needed. A slow resource explains more than the
+// failures that it has caused, so it replaces that cause.
+func (x *decisionBuilder) reviewDemoted(t Times, b *metaimage.Broker, s *session, lasted time.Duration) {
+	hold := s.record.Hold(bound.Of("controller.restore-after", peerhealth.HoldMin, time.Second, 2*time.Second))
+	recovered := s.slow == peerhealth.NotSlow && min(lasted, s.record.Since(t.Mono)) >= hold
+	if recovered {
+		s.record.Recovered(t.Mono)
+	}
+	switch {
+	case recovered, x.mustRestore(s):
+		mark.Hit("controller.demotion-ended")
+		x.setDemotion(b, peerhealth.Ended)
+	case s.slow != peerhealth.NotSlow && lasted >= demoteAfter && peerhealth.Cause(b.Demotion) == peerhealth.Unstable:
+		x.setDemotion(b, s.slow)
+	}
+}
+
+// demotionCause returns the reason to demote a broker, or NotSlow.
+func (x *decisionBuilder) demotionCause(t Times, s *session, lasted time.Duration) peerhealth.Cause {
+	if s.slow != peerhealth.NotSlow && lasted >= demoteAfter {
+		return s.slow
+	}
+	if !s.record.Unstable(t.Mono, 0) || !s.record.Unstable(t.Mono, x.worstPenalty(t, s)) {
+		return peerhealth.NotSlow
+	}
+	if x.img.Level() < clusterlevel.Version06 { // 0.5.0 does not know the cause
+		return peerhealth.SlowNetwork
+	}
+	return peerhealth.Unstable
+}
+
+// worstPenalty returns the highest penalty of a broker that is not demoted, except one.
+func (x *decisionBuilder) worstPenalty(t Times, except *session) (worst time.Duration) {
+	for id, b := range x.img.Brokers() {
+		s := x.m.sessions.of(id, b.BrokerEpoch)
+		if s != nil && s != except && !b.Demoted() {
+			worst = max(worst, s.record.Penalty(t.Mono))
+		}
+	}
+	return worst
 }
 
 // measure compares a broker with its peers, and returns how long it has been slow, or not slow.
@@ -60,17 +102,13 @@ func (x *decisionBuilder) measure(t Times, b *metaimage.Broker, s *session) (las
 	return t.Mono.Sub(s.slowSince)
 }
 
-func (x *decisionBuilder) mayDemote(s *session, lasted time.Duration) bool {
-	if s.slow == peerhealth.NotSlow || lasted < demoteAfter || !s.report.Demotable || !x.live(s.id) {
-		return false
-	}
-	return x.demotedAreMinority(1) && x.othersAreSound(s.id)
+func (x *decisionBuilder) mayDemote(s *session) bool {
+	return s.report.Demotable && x.live(s.id) && x.demotedAreMinority(1) && x.othersAreSound(s.id)
 }
 
-func (x *decisionBuilder) mustRestore(s *session, lasted time.Duration) bool {
-	recovered := s.slow == peerhealth.NotSlow && lasted >= bound.Of("controller.restore-after", restoreAfter, time.Second, 2*time.Second)
+func (x *decisionBuilder) mustRestore(s *session) bool {
 	disabled := s.contacted && !s.report.Demotable
-	return recovered || disabled || !x.demotedAreMinority(0) || !x.othersAreSound(s.id)
+	return disabled || !x.demotedAreMinority(0) || !x.othersAreSound(s.id)
 }
 
 // demotedAreMinority reports whether fewer brokers would be demoted than remain in full service, after
@@ -135,7 +173,9 @@ func (x *decisionBuilder) relieve(broker int32, t *metaimage.Topic, p *metaimage
 	}
 	c := x.newChange(t, p)
 	if p.Leader == broker {
-		successors := slices.DeleteFunc(slices.Clone(p.ISR), func(b int32) bool { return !x.maySucceed(c, b) })
+		successors := slices.DeleteFunc(slices.Clone(p.ISR), func(b int32) bool {
+			return !x.maySucceed(c, b) || x.shunned(b)
+		})
 		successor, found := c.candidate(successors)
 		if !found {
 			return

@@ -89,7 +89,7 @@ func TestAvoidedFollowerLeavesTheISROnce(t *testing.T) {
 
 	f = newFixture(t, append(ordersTopic(healthyPartition()), ordersConfigs("min.insync.replicas=3")...)...)
 	f.run(time.Second, separated)
-	f.wantPartition(1, 1, 2, 3)
+	f.wantPartition(2, 1, 2, 3) // no member can leave, so the leader is the one that all reach
 }
 
 func TestAvoidedBrokerReturnsOnlyAfterItsPeersReachIt(t *testing.T) {
@@ -162,10 +162,10 @@ func TestEndOfADemotion(t *testing.T) {
 		after   time.Duration
 		ends    bool
 	}{
-		{"still slow", reports{1: slow, 2: fast, 3: fast}, 2 * restoreAfter, false},
-		{"slow beside idle peers", reports{1: slow, 2: {}, 3: {}}, 2 * restoreAfter, false},
-		{"briefly healthy", reports{1: fast, 2: fast, 3: fast}, restoreAfter - time.Second, false},
-		{"healthy", reports{1: fast, 2: fast, 3: fast}, restoreAfter + time.Second, true},
+		{"still slow", reports{1: slow, 2: fast, 3: fast}, 2 * peerhealth.HoldMin, false},
+		{"slow beside idle peers", reports{1: slow, 2: {}, 3: {}}, 2 * peerhealth.HoldMin, false},
+		{"briefly healthy", reports{1: fast, 2: fast, 3: fast}, peerhealth.HoldMin - time.Second, false},
+		{"healthy", reports{1: fast, 2: fast, 3: fast}, peerhealth.HoldMin + time.Second, true},
 		{"another broker fails", reports{1: slow, 2: fast}, 600 * time.Millisecond, true},
 		{"disabled", reports{1: {Latency: slow.Latency}, 2: fast, 3: fast}, 300 * time.Millisecond, true},
 	} {

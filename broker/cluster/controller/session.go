@@ -56,11 +56,42 @@ type session struct {
 	// slow is the resource that has been slow since slowSince. NotSlow has a start too.
 	slow      peerhealth.Cause
 	slowSince clock.Mono
+	// intervals measures the time between heartbeats, and extension is what that adds to the session timeout.
+	intervals peerhealth.Meter
+	extension time.Duration
+	// expired is set from the expiry of the session until the next heartbeat.
+	expired bool
+	record  peerhealth.Record
+	// advancedAt is the last time at which the broker had applied all metadata, or more than before.
+	advancedAt clock.Mono
+}
+
+// sessionTimeoutMax is the limit up to which a session adapts. It covers a round trip of a second.
+const sessionTimeoutMax = 3 * time.Second
+
+// adapt runs before a heartbeat renews the session. A broker sends a heartbeat only after the response to the previous
+// one, so a distant broker needs a longer session. The median ignores pauses and lost packets, which must not
+// delay the fencing.
+func (s *session) adapt(cfg *Config, now clock.Mono) {
+	if cfg.Adapts && s.contacted {
+		s.intervals.Add(now, now.Sub(s.lastContact))
+		s.extension = max(min(2*s.intervals.Median(now), sessionTimeoutMax)-cfg.SessionTimeout, 0)
+	}
+	s.expired = false
+}
+
+// SessionTimeoutOf returns the adapted session timeout of a broker.
+func (m *Machine) SessionTimeoutOf(broker int32) time.Duration {
+	i, found := m.sessions.find(broker)
+	if !found {
+		return m.cfg.SessionTimeout
+	}
+	return m.cfg.SessionTimeout + m.sessions.list[i].extension
 }
 
 // deadline returns the time at which the session expires.
 func (s *session) deadline(cfg *Config) clock.Mono {
-	d := s.renewedAt.Add(cfg.SessionTimeout)
+	d := s.renewedAt.Add(cfg.SessionTimeout + s.extension)
 	if s.disconnected {
 		d = min(d, s.disconnectedAt.Add(cfg.DisconnectGrace))
 	}
@@ -141,6 +172,7 @@ func (m *Machine) Heard(t Times, img *metaimage.Image, req *kmsg.BrokerHeartbeat
 		m.sessions.begin(b.BrokerID, b.BrokerEpoch, t.Mono)
 		s = m.sessions.of(b.BrokerID, b.BrokerEpoch)
 	}
+	s.adapt(&m.cfg, t.Mono)
 	s.renew(t.Mono, req.WantShutdown)
 	s.offset = max(s.offset, req.CurrentMetadataOffset)
 	m.noteReport(s, req)

@@ -1,9 +1,10 @@
 // Package peerhealth decides which node is at fault when a cluster is half broken (ADR 0120).
+// DESIGN.md has all states and rules.
 //
 //	broker ── Reach ── Report ──► controller ── Links ──► brokers that should not lead
-//	          Meter ──┘    ◄── Verdict          Slow  ──► brokers to demote
+//	          Meter ──┘    ◄── Verdict          Slow, Record ──► brokers to demote
 //	broker ── Isolation ──► sends its clients away
-//	voter  ── Contacts ──► the active controller steps back
+//	voter  ── Contacts ── Testimony ── Comparison ──► the active controller steps back
 //
 // It has the state machines and their messages. They use no goroutines, clocks or sockets, and none
 // is safe for concurrent use. Packages prober, controller and quorum drive them.

@@ -35,20 +35,31 @@ func (l Links) Without(drop func(Link) bool) Links {
 	return slices.DeleteFunc(slices.Clone(l), drop)
 }
 
+// Evidence is what the controller knows about the brokers besides their broken links.
+type Evidence struct {
+	// Record ranks a broker by its earlier faults. It is 0 without any.
+	Record func(broker int32) int
+	// Reached reports whether any broker has recently reached a broker.
+	Reached func(broker int32) bool
+	// Leaderships returns the number of partitions that a broker leads.
+	Leaderships func(broker int32) int
+}
+
 // Culprits returns a small sorted set of brokers that has one end of every link. If these brokers lead
 // nothing, all leaders reach each other, which transactions and share groups need.
 //
-// It repeatedly picks the broker with the most broken links. A tie goes to a broker in before, so that
-// leaderships stay where they are while a fault heals link by link. The next criterion prefers the
-// target of a link, because it can still follow the source. The last one prefers the fewest leaderships.
-func (l Links) Culprits(before []int32, leaderships func(broker int32) int) (culprits []int32) {
+// It repeatedly picks the broker with the most broken links. A tie goes to the worse record, so that leaderships stay
+// where they are while a fault heals link by link or returns. Next, a link counts against its source if others reach
+// its target, and otherwise against the target. The last criterion prefers the fewest leaderships.
+func (l Links) Culprits(e Evidence) (culprits []int32) {
 	for len(l) > 0 {
-		worst := slices.MaxFunc(l.ends(before), func(a, b end) int {
-			order := cmp.Or(cmp.Compare(a.links, b.links), cmp.Compare(a.blamed, b.blamed), cmp.Compare(a.incoming, b.incoming))
-			if order != 0 {
-				return order
-			}
-			return cmp.Or(cmp.Compare(leaderships(b.broker), leaderships(a.broker)), cmp.Compare(a.broker, b.broker))
+		worst := slices.MaxFunc(l.ends(e), func(a, b end) int {
+			return cmp.Or(
+				cmp.Compare(a.links, b.links),
+				cmp.Compare(e.Record(a.broker), e.Record(b.broker)),
+				cmp.Compare(a.against, b.against),
+				cmp.Compare(e.Leaderships(b.broker), e.Leaderships(a.broker)),
+				cmp.Compare(a.broker, b.broker))
 		})
 		culprits = append(culprits, worst.broker)
 		l = l.Without(func(k Link) bool { return k.From == worst.broker || k.To == worst.broker })
@@ -57,15 +68,27 @@ func (l Links) Culprits(before []int32, leaderships func(broker int32) int) (cul
 	return culprits
 }
 
-// end is a broker with broken links.
-type end struct {
-	broker   int32
-	links    int // number of peers to or from which a link is broken
-	incoming int
-	blamed   int // 1 if it was a culprit before
+// Peers returns the brokers to or from which a broker has a broken link.
+func (l Links) Peers(broker int32) (peers []int32) {
+	for _, k := range l {
+		if k.From == broker {
+			peers = append(peers, k.To)
+		} else if k.To == broker {
+			peers = append(peers, k.From)
+		}
+	}
+	slices.Sort(peers)
+	return slices.Compact(peers)
 }
 
-func (l Links) ends(before []int32) (ends []end) {
+// end is a broker with broken links.
+type end struct {
+	broker  int32
+	links   int // number of peers to or from which a link is broken
+	against int // number of links that count against it
+}
+
+func (l Links) ends(e Evidence) (ends []end) {
 	at := map[int32]int{}
 	of := func(broker int32) *end {
 		if _, known := at[broker]; !known {
@@ -76,16 +99,15 @@ func (l Links) ends(before []int32) (ends []end) {
 	}
 	counted := map[Link]bool{}
 	for _, k := range l {
-		of(k.To).incoming++
+		if e.Reached(k.To) {
+			of(k.From).against++
+		} else {
+			of(k.To).against++
+		}
 		if !counted[Link{k.To, k.From}] {
 			counted[k] = true
 			of(k.From).links++
 			of(k.To).links++
-		}
-	}
-	for i := range ends {
-		if slices.Contains(before, ends[i].broker) {
-			ends[i].blamed = 1
 		}
 	}
 	return ends

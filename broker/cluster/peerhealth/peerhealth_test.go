@@ -15,19 +15,24 @@ func at(ms int) clock.Mono { return clock.Mono(time.Duration(ms) * time.Millisec
 
 func TestCulprits(t *testing.T) {
 	for _, c := range []struct {
-		name         string
-		links        Links
-		before, want []int32
+		name                  string
+		links                 Links
+		before, reached, want []int32
 	}{
-		{"none", nil, []int32{1}, nil},
-		{"closed port", Links{{2, 1}, {3, 1}}, nil, []int32{1}},
-		{"cannot call", Links{{1, 2}, {1, 3}}, []int32{2}, []int32{1}},
-		{"one direction", Links{{2, 3}}, nil, []int32{3}},
-		{"half healed", Links{{1, 3}}, []int32{1}, []int32{1}},
-		{"both directions", Links{{2, 3}, {3, 2}}, nil, []int32{2}},
-		{"two faults", Links{{2, 1}, {3, 1}, {4, 5}}, nil, []int32{1, 5}},
+		{"none", nil, []int32{1}, nil, nil},
+		{"closed port", Links{{2, 1}, {3, 1}}, nil, []int32{1}, []int32{1}},
+		{"cannot call", Links{{1, 2}, {1, 3}}, []int32{2}, nil, []int32{1}},
+		{"nobody reaches the target", Links{{2, 3}}, nil, nil, []int32{3}},
+		{"others reach the target", Links{{3, 2}}, nil, []int32{2}, []int32{3}},
+		{"half healed", Links{{1, 3}}, []int32{1}, nil, []int32{1}},
+		{"both directions", Links{{2, 3}, {3, 2}}, nil, []int32{2, 3}, []int32{2}},
+		{"two faults", Links{{2, 1}, {3, 1}, {4, 5}}, nil, nil, []int32{1, 5}},
 	} {
-		got := c.links.Culprits(c.before, func(broker int32) int { return int(broker) })
+		got := c.links.Culprits(Evidence{
+			Record:      func(broker int32) int { return slices.Index(c.before, broker) + 1 },
+			Reached:     func(broker int32) bool { return slices.Contains(c.reached, broker) },
+			Leaderships: func(broker int32) int { return int(broker) },
+		})
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
@@ -84,11 +89,15 @@ func TestIsolation(t *testing.T) {
 	has, lacks, none := answer{}, answer{silence: Never}, answer{err: errTimeout}
 	for _, c := range []struct {
 		name   string
-		rounds [][]answer // of brokers 0 and 1
+		rounds [][]answer // by broker; those from 5 on are fenced
 		want   bool
 	}{
 		{"no peers", [][]answer{{}}, false},
-		{"last survivor", [][]answer{{none, none}}, true},
+		{"last survivor of three", [][]answer{{none, none}}, true},
+		{"last survivor of two", [][]answer{{none}}, false},
+		{"an isolated zone", [][]answer{{lacks, none, none, none, none}}, true},
+		{"half of the brokers", [][]answer{{lacks, lacks, none, none, none}}, false},
+		{"fenced brokers do not count", [][]answer{{lacks, lacks, none, none, none, none, none}}, false},
 		{"the controllers are down", [][]answer{{lacks, none}, {lacks, none}}, false},
 		{"a peer has found a new controller sooner", [][]answer{{lacks, lacks}, {has, lacks}}, false},
 		{"a peer keeps its controller", [][]answer{{has, lacks}, {has, lacks}}, true},
@@ -97,7 +106,7 @@ func TestIsolation(t *testing.T) {
 		s := Isolation{Limit: time.Second}
 		var got bool
 		for i, round := range c.rounds {
-			for _, id := range s.Due(at(1000*i), []int32{0, 1}[:len(round)]) {
+			for _, id := range s.Due(at(1000*i), []int32{0, 1, 2, 3, 4, 5, 6}[:len(round)], []int32{0, 1, 2, 3, 4}) {
 				s.Probed(at(1000*i), id, round[id].silence, round[id].err)
 			}
 			got = s.Decide(time.Second)
@@ -133,5 +142,18 @@ func TestHearingBeyond(t *testing.T) {
 	voter := Hearing{{1, 0}, {2, 20 * ms}, {3, 260 * ms}, {4, 0}, {5, 2000 * ms}, {6, time.Minute}}
 	if got := voter.Beyond(active, 300*ms); !slices.Equal(got, []int32{2, 5}) {
 		t.Errorf("got %v, want the broker that only the voter hears, and the one that is starting", got)
+	}
+}
+
+func TestProbesDoNotClearAStuckLeader(t *testing.T) {
+	var r Reach
+	peers := []int32{2}
+	for ms := 0; ms <= 2000; ms += 1000 {
+		r.Due(at(ms), peers, Doubts{Stuck: peers})
+		r.Probed(at(ms), 2, nil)
+	}
+	failures := r.Failures()
+	if len(failures) != 1 || !errors.Is(failures[0].Err, errStuck) {
+		t.Errorf("the failures are %v", failures)
 	}
 }

@@ -1,6 +1,7 @@
 package peerhealth
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -19,6 +20,9 @@ const (
 	surveyInterval  = 10 * time.Second
 )
 
+// errStuck replaces the success of a probe, which proves less than the failure of real fetches.
+var errStuck = errors.New("it responds to probes, but its responses with records do not arrive")
+
 // reachState is what a broker knows about new connections to a peer.
 //
 //	unknown ─ success ─► reached ◄── recoveryProbes successes ──┐
@@ -36,6 +40,7 @@ type peer struct {
 	id        int32
 	state     reachState
 	probing   bool
+	stuck     bool       // see Doubts.Stuck
 	probedAt  clock.Mono // start of the last probe; valid unless state is unknown
 	since     clock.Mono // start of the first failed probe
 	successes int        // consecutive, while unreachable
@@ -52,6 +57,8 @@ type Reach struct {
 type Doubts struct {
 	// Suspects are the peers that do not respond to the broker's own requests.
 	Suspects []int32
+	// Stuck are the peers from which this broker repeatedly fails to fetch. No probe of them succeeds.
+	Stuck []int32
 	// Survey is set while the controller needs to know about all peers.
 	Survey bool
 }
@@ -67,6 +74,7 @@ func (r *Reach) Due(now clock.Mono, available []int32, doubts Doubts) (due []int
 		if old := before.find(id); old != nil {
 			*p = *old
 		}
+		p.stuck = slices.Contains(doubts.Stuck, id)
 		interval, needed := p.interval(doubts)
 		if p.probing || p.state != unknown && now < p.probedAt.Add(interval) {
 			continue
@@ -87,7 +95,7 @@ func (p *peer) interval(doubts Doubts) (d time.Duration, needed bool) {
 	switch {
 	case p.state == failing:
 		return failingInterval, true
-	case p.state == unreachable, slices.Contains(doubts.Suspects, p.id):
+	case p.state == unreachable, p.stuck, slices.Contains(doubts.Suspects, p.id):
 		return suspectInterval, true
 	}
 	return surveyInterval, doubts.Survey
@@ -108,6 +116,9 @@ func (r *Reach) Probed(now clock.Mono, id int32, err error) {
 		return
 	}
 	p.probing = false
+	if err == nil && p.stuck {
+		err = errStuck
+	}
 	if err == nil {
 		p.succeed()
 		return

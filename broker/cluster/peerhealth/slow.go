@@ -39,15 +39,19 @@ const (
 	NotSlow     Cause = 0
 	SlowDisk    Cause = 1
 	SlowNetwork Cause = 2
+	// Unstable is the cause for a broker that keeps failing and returning. It needs cluster level 5.
+	Unstable Cause = 3
 )
 
-// String returns the slow resource.
+// String returns the slow resource, or "unstable".
 func (c Cause) String() string {
 	switch c {
 	case SlowDisk:
 		return "disk"
 	case SlowNetwork:
 		return "network"
+	case Unstable:
+		return "unstable"
 	}
 	return "none"
 }

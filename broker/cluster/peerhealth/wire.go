@@ -68,23 +68,59 @@ func ReportOf(req *kmsg.BrokerHeartbeatRequest) Report {
 	return r
 }
 
-// SetAvoided adds the brokers that the controller avoids as leaders to a heartbeat response. While
-// there are any, each broker probes all others.
-func SetAvoided(resp *kmsg.BrokerHeartbeatResponse, brokers []int32) {
-	if len(brokers) > 0 {
-		resp.UnknownTags.Set(extension.TagAvoidedBrokers, encodeIDs(brokers))
+// Verdict is the active controller's part of a heartbeat.
+type Verdict struct {
+	// Avoided lists the brokers that the controller avoids as leaders.
+	Avoided []int32
+	// Inquiry is set while the controller needs each broker to probe all others.
+	Inquiry bool
+	// LeftBehind is set if the broker is avoided and its metadata does not advance. It cannot learn where its
+	// leaderships have gone, so it must act as if it had no controller.
+	LeftBehind bool
+}
+
+// The flags in the value of TagVerdict.
+const (
+	flagInquiry = 1 << iota
+	flagLeftBehind
+)
+
+// SetOn adds the verdict to a heartbeat response.
+func (v Verdict) SetOn(resp *kmsg.BrokerHeartbeatResponse) {
+	if len(v.Avoided) > 0 {
+		resp.UnknownTags.Set(extension.TagAvoidedBrokers, encodeIDs(v.Avoided))
+	}
+	var flags byte
+	if v.Inquiry {
+		flags |= flagInquiry
+	}
+	if v.LeftBehind {
+		flags |= flagLeftBehind
+	}
+	if flags != 0 {
+		resp.UnknownTags.Set(extension.TagVerdict, []byte{flags})
 	}
 }
 
-// Avoided reads what SetAvoided wrote.
-func Avoided(resp *kmsg.BrokerHeartbeatResponse) []int32 {
-	return decodeIDs(extension.Value(&resp.UnknownTags, extension.TagAvoidedBrokers))
+// VerdictOf reads what SetOn wrote.
+func VerdictOf(resp *kmsg.BrokerHeartbeatResponse) Verdict {
+	v := Verdict{Avoided: decodeIDs(extension.Value(&resp.UnknownTags, extension.TagAvoidedBrokers))}
+	flags := extension.Value(&resp.UnknownTags, extension.TagVerdict)
+	if len(flags) > 0 {
+		v.Inquiry = flags[0]&flagInquiry != 0
+		v.LeftBehind = flags[0]&flagLeftBehind != 0
+	}
+	return v
 }
 
+// ProbePaddingBytes is the padding of a large probe and its response. It exceeds a jumbo frame, and still fits into
+// TCP's first window.
+const ProbePaddingBytes = 12 << 10
+
 // NewProbe returns the request with which a broker probes another.
-func NewProbe() *kmsg.DescribeClusterRequest {
+func NewProbe(paddingBytes int) *kmsg.DescribeClusterRequest {
 	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(extension.TagProbe, nil)
+	req.UnknownTags.Set(extension.TagProbe, make([]byte, paddingBytes))
 	return req
 }
 
@@ -95,9 +131,10 @@ func IsProbe(req *kmsg.DescribeClusterRequest) bool {
 
 // NewProbeResponse returns the response of a broker that had its last response from an active
 // controller the given time ago.
-func NewProbeResponse(silence time.Duration) *kmsg.DescribeClusterResponse {
+func NewProbeResponse(req *kmsg.DescribeClusterRequest, silence time.Duration) *kmsg.DescribeClusterResponse {
+	padding := make([]byte, min(len(extension.Value(&req.UnknownTags, extension.TagProbe)), ProbePaddingBytes))
 	resp := kmsg.NewPtrDescribeClusterResponse()
-	resp.UnknownTags.Set(extension.TagProbe, appendDuration(nil, silence, time.Millisecond))
+	resp.UnknownTags.Set(extension.TagProbe, append(appendDuration(nil, silence, time.Millisecond), padding...))
 	return resp
 }
 
@@ -129,23 +166,36 @@ func IsSurvey(req kmsg.Request) bool {
 	return ok && extension.Has(&beat.UnknownTags, extension.TagSurvey)
 }
 
-// SetOn adds a voter's hearing to the response to a survey.
-func (h Hearing) SetOn(resp *kmsg.BrokerHeartbeatResponse) {
-	var b []byte
+// SetOn adds a voter's testimony to the response to a survey.
+func (t Testimony) SetOn(resp *kmsg.BrokerHeartbeatResponse) {
+	resp.UnknownTags.Set(extension.TagSurvey, encodeAges(t.Heard))
+	if len(t.Gaps) > 0 {
+		resp.UnknownTags.Set(extension.TagSurveyGaps, encodeAges(t.Gaps))
+	}
+}
+
+// TestimonyOf reads the response to a survey.
+func TestimonyOf(resp kmsg.Response) Testimony {
+	r, ok := resp.(*kmsg.BrokerHeartbeatResponse)
+	if !ok {
+		return Testimony{}
+	}
+	return Testimony{
+		Heard: decodeAges(extension.Value(&r.UnknownTags, extension.TagSurvey)),
+		Gaps:  decodeAges(extension.Value(&r.UnknownTags, extension.TagSurveyGaps)),
+	}
+}
+
+func encodeAges(h Hearing) (b []byte) {
 	for _, c := range h {
 		b = binary.BigEndian.AppendUint32(b, uint32(c.Broker))
 		b = appendDuration(b, c.Age, time.Millisecond)
 	}
-	resp.UnknownTags.Set(extension.TagSurvey, b)
+	return b
 }
 
-// HearingOf reads the response to a survey.
-func HearingOf(resp kmsg.Response) (h Hearing) {
-	r, ok := resp.(*kmsg.BrokerHeartbeatResponse)
-	if !ok {
-		return nil
-	}
-	for b := extension.Value(&r.UnknownTags, extension.TagSurvey); len(b) >= 8; b = b[8:] {
+func decodeAges(b []byte) (h Hearing) {
+	for ; len(b) >= 8; b = b[8:] {
 		h = append(h, Contact{Broker: int32(binary.BigEndian.Uint32(b)), Age: decodeDuration(b[4:], time.Millisecond)})
 	}
 	return h

@@ -1,10 +1,12 @@
 package prober
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/cluster/peerhealth"
 	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -14,9 +16,34 @@ const callTimeout = time.Second
 
 // Call sends one request on a new connection. Closing stop interrupts it.
 func Call(network transport.Network, address string, req kmsg.Request, stop <-chan struct{}) (kmsg.Response, error) {
+	var resp kmsg.Response
+	err := converse(network, address, stop, func(c *uplink.Client) (err error) {
+		resp, err = c.RoundTrip(req, callTimeout)
+		return err
+	})
+	return resp, err
+}
+
+// probeLink succeeds only if large requests and responses pass. The small probe tells a wrong MTU from other faults.
+func probeLink(network transport.Network, address string, stop <-chan struct{}) error {
+	return converse(network, address, stop, func(c *uplink.Client) error {
+		_, err := c.RoundTrip(peerhealth.NewProbe(0), callTimeout)
+		if err != nil {
+			return err
+		}
+		_, err = c.RoundTrip(peerhealth.NewProbe(peerhealth.ProbePaddingBytes), callTimeout)
+		if err != nil {
+			return fmt.Errorf("small packets pass but large ones do not, so check the MTU: %w", err)
+		}
+		return nil
+	})
+}
+
+// converse calls talk with a new connection.
+func converse(network transport.Network, address string, stop <-chan struct{}, talk func(*uplink.Client) error) error {
 	conn, err := network.Dial(address, callTimeout, stop)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	over := make(chan struct{})
 	closed := make(chan struct{})
@@ -30,5 +57,5 @@ func Call(network transport.Network, address string, req kmsg.Request, stop <-ch
 	}()
 	defer func() { <-closed }()
 	defer close(over)
-	return uplink.NewClient(conn).RoundTrip(req, callTimeout)
+	return talk(uplink.NewClient(conn))
 }

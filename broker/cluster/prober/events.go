@@ -108,6 +108,9 @@ func (Demoted) Level() slog.Level { return slog.LevelWarn }
 
 // Attrs implements event.Event.
 func (e Demoted) Attrs() []slog.Attr {
+	if e.Cause == peerhealth.Unstable {
+		return []slog.Attr{slog.String("cause", e.Cause.String())}
+	}
 	return []slog.Attr{slog.String("cause", e.Cause.String()), slog.Int64("latency-ms", e.Latency.Milliseconds())}
 }
 

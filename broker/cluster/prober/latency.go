@@ -79,15 +79,16 @@ func (p *Prober) AddRoundTrip(controller int32, now clock.Mono, took time.Durati
 	p.roundTrips[i].Add(now, took)
 }
 
-// networkLatency returns the round-trip time to the nearest controller on another node, or 0.
-func (p *Prober) networkLatency(now clock.Mono) (latency time.Duration) {
+// networkLatencies returns the round-trip times to the nearest and the farthest controller on another node, or 0.
+func (p *Prober) networkLatencies(now clock.Mono) (nearest, farthest time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range p.roundTrips {
 		d := p.roundTrips[i].Median(now)
-		if d > 0 && (latency == 0 || d < latency) {
-			latency = d
+		if d > 0 && (nearest == 0 || d < nearest) {
+			nearest = d
 		}
+		farthest = max(farthest, d)
 	}
-	return latency
+	return nearest, farthest
 }

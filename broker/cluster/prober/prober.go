@@ -41,6 +41,8 @@ type Config struct {
 	Answered func() clock.Mono
 	// Silent returns the brokers that do not respond to this broker's fetches or other requests.
 	Silent func() []int32
+	// Stuck returns the leaders from which this broker repeatedly fails to fetch.
+	Stuck func() []int32
 	// Disks returns the open log directories, always in the same order.
 	Disks func() []Disk
 	// Demotable returns moldau.demotion.enable.
@@ -57,8 +59,8 @@ type Prober struct {
 	status atomic.Pointer[Status]
 
 	mu         sync.Mutex
-	suspects   []int32 // since the last step
-	avoided    []int32 // from the last heartbeat response
+	suspects   []int32            // since the last step
+	verdict    peerhealth.Verdict // from the last heartbeat response
 	roundTrips []roundTrips
 
 	// The goroutine of Run owns the remaining fields.
@@ -80,6 +82,7 @@ const (
 // result is the outcome of a probe.
 type result struct {
 	period  int
+	mode    mode
 	broker  int32
 	silence time.Duration // the peer's time without a controller
 	err     error
@@ -88,12 +91,17 @@ type result struct {
 // New returns a Prober, which probes nothing until Run is called.
 func New(cfg Config) *Prober {
 	p := &Prober{cfg: cfg}
-	p.isolation.Limit = peerhealth.Never
-	if cfg.CutOff {
-		p.isolation.Limit = max(cutOffAfter, cfg.Session, 4*cfg.Heartbeat)
-	}
 	p.status.Store(&Status{})
 	return p
+}
+
+// cutOffLimit returns the time without a controller after which the broker can be cut off.
+func (p *Prober) cutOffLimit(now clock.Mono) time.Duration {
+	if !p.cfg.CutOff {
+		return peerhealth.Never
+	}
+	_, farthest := p.networkLatencies(now)
+	return max(cutOffAfter, p.cfg.Session, 4*(p.cfg.Heartbeat+farthest))
 }
 
 // Run probes until stop is closed.
@@ -116,7 +124,7 @@ func (p *Prober) Run(stop <-chan struct{}) {
 		}
 		img := p.cfg.Image()
 		for _, broker := range p.step(img) {
-			r := result{period: p.period, broker: broker}
+			r := result{period: p.period, mode: p.mode, broker: broker}
 			address := p.address(img, broker)
 			probes.Go(func() { p.probe(r, address, results, stop) })
 		}
@@ -124,9 +132,13 @@ func (p *Prober) Run(stop <-chan struct{}) {
 }
 
 func (p *Prober) probe(r result, address string, results chan<- result, stop <-chan struct{}) {
-	resp, err := Call(p.cfg.Network, address, peerhealth.NewProbe(), stop)
-	r.silence = peerhealth.ControllerSilence(resp)
-	r.err = err
+	if r.mode == withController {
+		r.err = probeLink(p.cfg.Network, address, stop)
+	} else {
+		resp, err := Call(p.cfg.Network, address, peerhealth.NewProbe(0), stop)
+		r.silence = peerhealth.ControllerSilence(resp)
+		r.err = err
+	}
 	select {
 	case results <- r:
 	case <-stop:
@@ -148,16 +160,22 @@ func (p *Prober) record(r result) {
 func (p *Prober) step(img *metaimage.Image) (due []int32) {
 	answered := p.cfg.Answered()
 	now := p.cfg.Clock.Mono()
-	suspects, avoided := p.takeDoubts()
+	suspects, verdict := p.takeDoubts()
+	p.isolation.Limit = p.cutOffLimit(now)
 	if p.isolation.Doubts(now.Sub(answered)) {
 		p.enter(withoutController)
-		due = p.isolation.Due(now, p.peers(img, func(*metaimage.Broker) bool { return true }))
+		registered := p.peers(img, func(*metaimage.Broker) bool { return true })
+		due = p.isolation.Due(now, registered, p.peers(img, func(b *metaimage.Broker) bool { return !b.Fenced }))
 	} else {
 		p.enter(withController)
-		doubts := peerhealth.Doubts{Suspects: append(suspects, p.cfg.Silent()...), Survey: len(avoided) > 0}
+		doubts := peerhealth.Doubts{
+			Suspects: append(suspects, p.cfg.Silent()...),
+			Stuck:    p.cfg.Stuck(),
+			Survey:   verdict.Inquiry || len(verdict.Avoided) > 0,
+		}
 		due = p.reach.Due(now, p.peers(img, (*metaimage.Broker).Available), doubts)
 	}
-	p.publish(now, img, answered, avoided)
+	p.publish(now, img, answered, verdict.Avoided)
 	return due
 }
 
@@ -202,19 +220,19 @@ func (p *Prober) Suspect(broker int32) {
 	}
 }
 
-// SetAvoided records the brokers that the active controller avoids as leaders.
-func (p *Prober) SetAvoided(brokers []int32) {
+// SetVerdict records the active controller's part of a heartbeat.
+func (p *Prober) SetVerdict(v peerhealth.Verdict) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.avoided = brokers
+	p.verdict = v
 }
 
-func (p *Prober) takeDoubts() (suspects, avoided []int32) {
+func (p *Prober) takeDoubts() (suspects []int32, verdict peerhealth.Verdict) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	suspects = p.suspects
 	p.suspects = nil
-	return suspects, p.avoided
+	return suspects, p.verdict
 }
 
 // ControllerSilence returns the time since the last response from an active controller.

@@ -50,7 +50,7 @@ func (p *Prober) publish(now clock.Mono, img *metaimage.Image, answered clock.Mo
 		s.Unreachable = append(s.Unreachable, Unreachable{Failure: f, Address: p.address(img, f.Broker)})
 	}
 	s.SlowestDisk, s.Report.Latency.Disk = p.slowestDisk(now)
-	s.Report.Latency.Network = p.networkLatency(now)
+	s.Report.Latency.Network, _ = p.networkLatencies(now)
 	s.Report.Demotable = p.cfg.Demotable(img)
 	if me := img.Broker(p.cfg.NodeID); me != nil {
 		s.Demotion = peerhealth.Cause(me.Demotion)

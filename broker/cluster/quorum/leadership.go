@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
@@ -36,6 +37,8 @@ type leadership struct {
 	unconfirmed []waiting
 	next        int64 // offset of the next record
 	survey      survey
+	// progressAt is the time of the last commit, or of the oldest proposal if that is later.
+	progressAt clock.Mono
 }
 
 type proposal struct {
@@ -294,6 +297,9 @@ func (l *loop) proposeBatch(records []record, level int16, wall int64) bool {
 		l.resign()
 		return false
 	}
+	if len(o.proposals) == 0 {
+		o.progressAt = l.cfg.Clock.Mono()
+	}
 	o.proposals = append(o.proposals, proposal{base: o.next, batch: batch})
 	// The future adds no information. The FSM reports the commit, or leadership is lost.
 	_ = l.raft().Apply(append(raftmeta.AppendEntry(make([]byte, 0, len(batch)+32), o.term, o.next), batch...), 0)
@@ -331,6 +337,7 @@ func (l *loop) popProposal(e raftmeta.Applied) bool {
 		l.unclean.Add(1)
 		l.cfg.Events.Emit(LeaderElectedUnclean(u))
 	}
+	l.noteCommit()
 	o.proposals[0] = proposal{}
 	o.proposals = o.proposals[1:]
 	return true

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/cluster/controller"
+	"github.com/moldau/moldau/broker/cluster/patience"
 	"github.com/moldau/moldau/broker/cluster/peerhealth"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/clock"
@@ -59,6 +60,8 @@ func newLoop(q *Quorum) *loop {
 		Quorum: q, lastLeader: -1, snapshotAt: q.cfg.Clock.Mono(), machine: controller.New(q.cfg.Machine),
 		observers: map[observerKey]observer{}, clocks: clocks{own: middle.NewWatch(q.cfg.ClockDifferenceMax)},
 		voterLinks: voterLinks{addresses: map[int32]string{}, reports: map[int32]receivedReport{}},
+		contacts:   peerhealth.Contacts{Gap: q.cfg.Machine.SessionTimeout},
+		stepBack:   stepBack{commits: patience.Timeout{Min: commitTimeoutMin, Max: commitTimeoutMax}},
 	}
 }
 
@@ -97,6 +100,7 @@ func (l *loop) run() {
 		if votersChanged {
 			l.leadershipChanged(leading)
 		}
+		l.contacts.Awake(l.cfg.Clock.Mono())
 		l.renewWaitingSessions()
 		buf, _ = l.inbox.Take(buf)
 		for _, m := range buf {
@@ -233,6 +237,9 @@ func (l *loop) tick() time.Duration {
 	l.probeVoters(t.Mono)
 	if l.leadership != nil && (l.raft().State() != raft.Leader || l.raft().CurrentTerm() != l.leadership.term) {
 		l.resign()
+	}
+	if l.leadership != nil {
+		l.watchCommits(t.Mono)
 	}
 	if l.leadership == nil {
 		l.machine.StandBy(t)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/moldau/moldau/broker/cluster/patience"
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/retry"
@@ -20,6 +21,16 @@ const (
 	stepBackPauseLimit = time.Minute
 )
 
+// The limits of the time for which proposals may wait without any commit. The lower one covers a round trip and two
+// syncs of a second each.
+const (
+	commitTimeoutMin = 3 * time.Second
+	commitTimeoutMax = 24 * time.Second
+)
+
+// unfitAbstention is how long a voter abstains from elections after it has given way because of its own fault.
+const unfitAbstention = 5 * time.Minute
+
 // stepBack is the state of a voter that has given up its leadership because another hears more brokers.
 type stepBack struct {
 	// missed lists the brokers that only the successor heard, until this voter hears them again.
@@ -29,6 +40,43 @@ type stepBack struct {
 	at        clock.Mono
 	pause     time.Duration // until the next attempt
 	notBefore clock.Mono
+	// unfitUntil is the end of the abstention after a fault of this node.
+	unfitUntil clock.Mono
+	commits    patience.Timeout
+}
+
+// watchCommits gives up the leadership if no proposal commits although the other voters respond and are a majority.
+// Small heartbeats can pass where entries do not, as with a wrong MTU.
+func (l *loop) watchCommits(now clock.Mono) {
+	o, s := l.leadership, &l.stepBack
+	if len(o.proposals) == 0 || now.Sub(o.progressAt) < s.commits.At(now) || !l.othersCanCommit() {
+		return
+	}
+	s.commits.Failed(now)
+	s.unfitUntil = now.Add(unfitAbstention)
+	mark.Hit("quorum.commits-stuck")
+	l.cfg.Events.Emit(CommitsStuck{Waited: now.Sub(o.progressAt)})
+	l.resign()
+	l.inst.Load().transport.Abdicate(o.term)
+}
+
+// noteCommit records that the oldest proposal has committed.
+func (l *loop) noteCommit() {
+	now := l.cfg.Clock.Mono()
+	l.stepBack.commits.Observe(now, now.Sub(l.leadership.progressAt))
+	l.leadership.progressAt = now
+}
+
+// othersCanCommit reports whether the other voters that respond are a majority by themselves.
+func (l *loop) othersCanCommit() bool {
+	others := l.otherVoters()
+	responding := 0
+	for _, voter := range others {
+		if l.inst.Load().transport.Responds(raftmeta.ServerID(voter.Node, voter.Directory)) {
+			responding++
+		}
+	}
+	return 2*responding > len(others)+1
 }
 
 // stepBackFor resigns, and transfers Raft's leadership. It resigns first, because Raft drops proposals
@@ -44,6 +92,9 @@ func (l *loop) stepBackFor(now clock.Mono, successor raftmeta.Peer, missed []int
 	s.pause = retry.Between(stepBackPauseMin, stepBackPauseLimit).Next(s.pause)
 	s.notBefore = now.Add(s.pause)
 	s.missed = missed
+	if l.contacts.Lossy(now, l.cfg.Machine.NodeID) {
+		s.unfitUntil = now.Add(unfitAbstention)
+	}
 	s.term = l.leadership.term
 	s.at = now
 	mark.Hit("quorum.stepped-back")
@@ -66,16 +117,16 @@ func (l *loop) watchStepBack(now clock.Mono) {
 		s.term = 0
 	}
 	if len(s.missed) > 0 {
-		hearing := l.hearing(now)
+		hearing := l.testimony(now).Heard
 		s.missed = slices.DeleteFunc(slices.Clone(s.missed), func(id int32) bool { return hearing.Age(id) < l.cfg.Machine.SessionTimeout })
 	}
 	img := l.cfg.Holder.Load()
 	deaf := slices.ContainsFunc(s.missed, func(id int32) bool { return img.Broker(id).Available() })
-	l.inst.Load().transport.Abstain(deaf || l.demoted(l.cfg.Machine.NodeID))
+	l.inst.Load().transport.Abstain(deaf || now < s.unfitUntil || l.demoted(l.cfg.Machine.NodeID))
 }
 
 // SteppedBack reports that the active controller transfers its leadership, because another voter hears
-// brokers that it does not. Without such brokers, its node is demoted or accepts no new connections.
+// brokers that it does not. Without such brokers, its node is demoted, loses packets or accepts no new connections.
 type SteppedBack struct {
 	Successor int32
 	Brokers   []int32
@@ -90,4 +141,21 @@ func (SteppedBack) Level() slog.Level { return slog.LevelWarn }
 // Attrs implements event.Event.
 func (e SteppedBack) Attrs() []slog.Attr {
 	return []slog.Attr{slog.Int("successor", int(e.Successor)), slog.Any("brokers", e.Brokers)}
+}
+
+// CommitsStuck reports that the active controller gives up its role, because its records do not commit although the
+// other voters respond.
+type CommitsStuck struct {
+	Waited time.Duration
+}
+
+// Kind implements event.Event.
+func (CommitsStuck) Kind() string { return "controller-commits-stuck" }
+
+// Level implements event.Event.
+func (CommitsStuck) Level() slog.Level { return slog.LevelWarn }
+
+// Attrs implements event.Event.
+func (e CommitsStuck) Attrs() []slog.Attr {
+	return []slog.Attr{slog.Int64("waited-ms", e.Waited.Milliseconds())}
 }

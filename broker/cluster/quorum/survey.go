@@ -52,11 +52,11 @@ type survey struct {
 
 // surveyAnswer is a voter's response.
 type surveyAnswer struct {
-	term     uint64
-	round    int
-	expiring []int32 // the brokers whose fencing the survey has delayed, if any
-	voter    raftmeta.Peer
-	hearing  peerhealth.Hearing
+	term      uint64
+	round     int
+	expiring  []int32 // the brokers whose fencing the survey has delayed, if any
+	voter     raftmeta.Peer
+	testimony peerhealth.Testimony
 }
 
 func (surveyAnswer) isMessage() {}
@@ -74,15 +74,19 @@ func (l *loop) noteContact(req kmsg.Request) {
 	default:
 		return
 	}
-	if l.cfg.Holder.Load().Broker(broker) != nil {
+	switch {
+	case l.cfg.Holder.Load().Broker(broker) == nil:
+	case kmsg.Key(req.Key()) == kmsg.BrokerHeartbeat:
+		l.contacts.NoteHeartbeat(l.cfg.Clock.Mono(), broker)
+	default:
 		l.contacts.Note(l.cfg.Clock.Mono(), broker)
 	}
 }
 
-// hearing returns this voter's contacts with registered brokers.
-func (l *loop) hearing(now clock.Mono) peerhealth.Hearing {
+// testimony returns this voter's contacts with registered brokers.
+func (l *loop) testimony(now clock.Mono) peerhealth.Testimony {
 	img := l.cfg.Holder.Load()
-	return slices.DeleteFunc(l.contacts.Hearing(now), func(c peerhealth.Contact) bool { return img.Broker(c.Broker) == nil })
+	return l.contacts.Testimony(now, func(broker int32) bool { return img.Broker(broker) != nil })
 }
 
 // answerSurvey tells the active controller which brokers this voter hears. A voter that cannot take over
@@ -93,7 +97,7 @@ func (l *loop) answerSurvey(r request) {
 	resp.Version = r.req.GetVersion()
 	resp.ErrorCode = int16(kafka.ErrNotController)
 	if !l.stalled && l.stop == nil {
-		l.hearing(l.cfg.Clock.Mono()).SetOn(resp)
+		l.testimony(l.cfg.Clock.Mono()).SetOn(resp)
 	}
 	r.reply(resp)
 }
@@ -127,7 +131,7 @@ func (l *loop) surveyVoters(t controller.Times) {
 // lost, or they may have restarted and be unable to register. On an unfit node, it looks for a successor.
 func (l *loop) resurvey(now clock.Mono) {
 	s := &l.leadership.survey
-	hearing := l.hearing(now)
+	hearing := l.testimony(now).Heard
 	var lost []int32
 	for id, b := range l.machine.Image().Brokers() {
 		if b.Fenced && hearing.Age(id) >= l.cfg.Machine.SessionTimeout {
@@ -143,7 +147,7 @@ func (l *loop) resurvey(now clock.Mono) {
 	if len(lost) == 0 {
 		s.favored = 0
 	}
-	if len(lost) > 0 || l.unfit() {
+	if len(lost) > 0 || l.unfit() || l.contacts.Lossy(now, l.cfg.Machine.NodeID) {
 		l.askVoters(nil)
 	}
 }
@@ -184,7 +188,7 @@ func (l *loop) askVoters(expiring []int32) bool {
 func (q *Quorum) ask(a surveyAnswer) {
 	resp, _, err := q.call(a.voter, peerhealth.NewSurvey())
 	if err == nil {
-		a.hearing = peerhealth.HearingOf(resp)
+		a.testimony = peerhealth.TestimonyOf(resp)
 		q.inbox.Offer(a)
 	}
 }
@@ -216,13 +220,17 @@ func (l *loop) surveyAnswered(a surveyAnswer) {
 		s.needed--
 	}
 	now := l.cfg.Clock.Mono()
-	own := l.hearing(now)
-	gained := a.gains(own, l.cfg.Machine.SessionTimeout)
-	lost := own.Beyond(a.hearing, l.cfg.Machine.SessionTimeout)
+	self := l.cfg.Machine.NodeID
+	c := peerhealth.Comparison{
+		Active: self, Voter: a.voter.Node, Own: l.testimony(now), Theirs: a.testimony, Expiring: a.expiring,
+		Session: l.cfg.Machine.SessionTimeout, SessionOf: l.machine.SessionTimeoutOf,
+	}
+	gained, lost := c.Gains(), c.Losses()
 	if len(gained) <= len(lost) {
 		// While each commit needs this node's slow disk, a successor gains nothing and its election takes long.
 		helps := l.machine.StrandsBrokers() || s.needed <= 0
-		if len(lost) == 0 && l.unfit() && helps && !l.demoted(a.voter.Node) {
+		unfit := l.unfit() || (l.contacts.Lossy(now, self) && a.testimony.SteadyExcept(self))
+		if len(lost) == 0 && unfit && helps && !l.demoted(a.voter.Node) {
 			l.stepBackFor(now, a.voter, nil)
 		}
 		return
@@ -233,17 +241,4 @@ func (l *loop) surveyAnswered(a surveyAnswer) {
 	if len(a.expiring) > 0 || confirmed {
 		l.stepBackFor(now, a.voter, gained)
 	}
-}
-
-// gains returns the brokers that the voter hears and the active controller does not. It omits the broker in
-// the voter's own process, which the voter hears even if its node can call nobody.
-func (a *surveyAnswer) gains(own peerhealth.Hearing, session time.Duration) []int32 {
-	gained := a.hearing.Beyond(own, session)
-	if len(a.expiring) > 0 {
-		// A broker that has failed is silent for both, although their last contacts differ slightly.
-		gained = slices.DeleteFunc(slices.Clone(a.expiring), func(id int32) bool {
-			return a.hearing.Age(id) >= session/2 || own.Age(id) < session/2
-		})
-	}
-	return slices.DeleteFunc(gained, func(id int32) bool { return id == a.voter.Node })
 }

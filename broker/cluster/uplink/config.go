@@ -23,6 +23,7 @@ const (
 	retryBackoffMin    = 2 * time.Millisecond
 	retryBackoffMax    = 500 * time.Millisecond
 	requestTimeout     = 2 * time.Second        // registration, heartbeat, producer ids
+	requestTimeoutMax  = 8 * time.Second        // the limit up to which requestTimeout adapts to slow commits
 	fetchWaitMax       = 500 * time.Millisecond // long poll of the metadata log
 	catchUpWaitMax     = 5 * time.Millisecond   // long poll until the image has caught up
 	fetchBytesMax      = 8 << 20
@@ -53,8 +54,8 @@ type Health interface {
 	Report() *peerhealth.Report
 	// AddRoundTrip receives the duration of a heartbeat to any controller.
 	AddRoundTrip(controller int32, now clock.Mono, took time.Duration)
-	// SetAvoided receives the brokers that the active controller avoids as leaders.
-	SetAvoided(brokers []int32)
+	// SetVerdict receives the active controller's part of a heartbeat.
+	SetVerdict(peerhealth.Verdict)
 }
 
 // Config configures an Uplink. Fields are required unless noted otherwise.

@@ -39,7 +39,6 @@ func (u *Uplink) follow() {
 	responded, taken := false, clock.Mono(0) // since when this node has been mistaken for the active controller, or 0
 	for !u.closed() {
 		err := u.fetchOnce(&l)
-		u.fetchFails.Store(err != nil)
 		switch now := u.cfg.Clock.Mono(); {
 		case errors.Is(err, errTakenForActive) && taken == 0:
 			taken = now

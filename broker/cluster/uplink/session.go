@@ -29,7 +29,7 @@ func (u *Uplink) session() {
 	defer func() { u.hangUp(l) }()
 	timer := u.cfg.Clock.NewTimer(0)
 	defer timer.Stop()
-	heartbeatTarget := map[string]chan struct{}{}
+	loops := map[string]*heartbeatControl{}
 	var b backoff
 	for {
 		hurries := u.state.hurries()
@@ -49,7 +49,7 @@ func (u *Uplink) session() {
 			b = backoff{}
 			u.state.hurry()
 		}
-		u.syncHeartbeatLoops(heartbeatTarget)
+		u.syncHeartbeatLoops(loops)
 		u.watchClock()
 		select {
 		case <-u.stop:
@@ -133,23 +133,40 @@ func (c Controller) key() string {
 	return strconv.Itoa(int(c.Node))
 }
 
+// heartbeatControl controls the heartbeats to one controller.
+type heartbeatControl struct {
+	end chan struct{}
+	// restarted ends the backoff when the controller registers a new incarnation. Until it has had a heartbeat, it
+	// could not know at its election that this broker has failed, and would wait for another session timeout.
+	restarted   chan struct{}
+	incarnation kafka.UUID
+}
+
 // syncHeartbeatLoops starts and stops the heartbeat goroutines as controllers are added and
 // removed.
-func (u *Uplink) syncHeartbeatLoops(heartbeatTarget map[string]chan struct{}) {
+func (u *Uplink) syncHeartbeatLoops(loops map[string]*heartbeatControl) {
 	known := map[string]bool{}
 	for _, c := range u.cfg.Controllers() {
 		key := c.key()
 		known[key] = true
-		if heartbeatTarget[key] == nil && len(heartbeatTarget) < controllersMax {
-			end := make(chan struct{})
-			heartbeatTarget[key] = end
-			u.start(func() { u.heartbeatLoop(key, end) })
+		if loops[key] == nil && len(loops) < controllersMax {
+			control := &heartbeatControl{end: make(chan struct{}), restarted: make(chan struct{}, 1)}
+			loops[key] = control
+			u.start(func() { u.heartbeatLoop(key, control.end, control.restarted) })
+		}
+		control, registered := loops[key], u.cfg.Holder.Load().Controller(c.Node)
+		if control != nil && registered != nil && registered.IncarnationID != control.incarnation {
+			control.incarnation = registered.IncarnationID
+			select {
+			case control.restarted <- struct{}{}:
+			default: // a signal is already pending
+			}
 		}
 	}
-	for key, end := range heartbeatTarget { //det:ok each entry is checked independently
+	for key, control := range loops { //det:ok each entry is checked independently
 		if !known[key] {
-			close(end)
-			delete(heartbeatTarget, key)
+			close(control.end)
+			delete(loops, key)
 		}
 	}
 }
@@ -158,7 +175,7 @@ func (u *Uplink) syncHeartbeatLoops(heartbeatTarget map[string]chan struct{}) {
 // controller notices immediately if the broker's process exits. The active controller processes the
 // heartbeats. Standbys record them, so that they know which brokers have failed when they become
 // active.
-func (u *Uplink) heartbeatLoop(key string, end <-chan struct{}) {
+func (u *Uplink) heartbeatLoop(key string, end, restarted <-chan struct{}) {
 	a := heartbeatTarget{key: key, intervalMax: u.cfg.HeartbeatInterval}
 	defer func() { u.hangUp(a.link) }()
 	defer u.state.forgetSilent(key)
@@ -168,7 +185,7 @@ func (u *Uplink) heartbeatLoop(key string, end <-chan struct{}) {
 	for {
 		hurries := u.state.hurries()
 		if err := u.beat(&a); err != nil {
-			if !u.wait(&b, "heartbeat", err, nil) {
+			if !u.wait(&b, "heartbeat", err, restarted) {
 				return
 			}
 		} else {
@@ -314,7 +331,7 @@ func (u *Uplink) heartbeat(l *link) (s heartbeatSent, err error) {
 	}
 	metarecord.SetWallClock(req, u.cfg.Clock.Wall())
 	began := u.cfg.Clock.Mono()
-	resp, err := l.roundTrip(req, requestTimeout)
+	resp, err := u.roundTrip(l, req, requestTimeout)
 	if err != nil {
 		return s, err
 	}
@@ -327,13 +344,6 @@ func (u *Uplink) heartbeat(l *link) (s heartbeatSent, err error) {
 		u.cfg.Health.AddRoundTrip(node, now, now.Sub(began))
 	}
 	return heartbeatSent{req, r, began + (now-began)/2}, nil
-}
-
-// leftBehind reports whether the controller moves this broker's leaderships, and the broker cannot learn where.
-// Only its old connection for heartbeats still works. It must send its clients away, as without a controller.
-func (u *Uplink) leftBehind(s heartbeatSent) bool {
-	avoided := slices.Contains(peerhealth.Avoided(s.resp), u.cfg.NodeID)
-	return avoided && u.fetchFails.Load() && peerhealth.ReportOf(s.req).Stranded
 }
 
 // handleHeartbeatResponse processes the response to a heartbeat that was sent to an endpoint.
@@ -362,8 +372,9 @@ func (u *Uplink) handleHeartbeatResponse(at endpoint, s heartbeatSent) error {
 	if others, ok := metarecord.TenantUsage(&r.UnknownTags); ok && u.cfg.OnTenantUsage != nil {
 		u.cfg.OnTenantUsage(others)
 	}
+	verdict := peerhealth.VerdictOf(r)
 	if u.cfg.Health != nil {
-		u.cfg.Health.SetAvoided(peerhealth.Avoided(r))
+		u.cfg.Health.SetVerdict(verdict)
 	}
 	if clocks, ok := metarecord.MiddleClocks(r); ok {
 		u.wall.Hear(clocks, s.at)
@@ -371,7 +382,7 @@ func (u *Uplink) handleHeartbeatResponse(at endpoint, s heartbeatSent) error {
 	now := u.cfg.Clock.Mono()
 	u.state.mu.Lock()
 	was, released := u.state.fenced, u.state.released
-	if !u.leftBehind(s) {
+	if !verdict.LeftBehind {
 		u.state.lastResponse = now
 	}
 	if was != r.IsFenced {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/cluster/patience"
 	"github.com/moldau/moldau/internal/base/inbox"
 	"github.com/moldau/moldau/internal/base/middle"
 	"github.com/moldau/moldau/internal/base/retry"
@@ -43,10 +44,11 @@ type Uplink struct {
 	conns []*link
 	idle  []*link       // for forwarded requests
 	slots chan struct{} // forwarded requests in flight
+	// commits covers the requests that wait for a commit of the controller.
+	commits patience.Timeout
 
 	alterations *inbox.Inbox[Alteration]
 	rejected    atomic.Uint64 // alterations that were rejected or got no response
-	fetchFails  atomic.Bool   // the last fetch of metadata has failed
 }
 
 // New starts an uplink.
@@ -59,6 +61,7 @@ func New(cfg Config) (*Uplink, error) {
 		slots:       make(chan struct{}, bound.Of("uplink.connections", forwardConnsMax, 2, 3)),
 		alterations: inbox.New[Alteration](alterationsLen), wall: middle.NewWatch(cfg.ClockDifferenceMax),
 	}
+	u.commits = patience.Timeout{Min: requestTimeout, Max: requestTimeoutMax}
 	u.state.init()
 	u.ids.init()
 	u.removeOnEnd = cfg.Life.OnEnd(u.end)
@@ -223,7 +226,7 @@ func (u *Uplink) call(l *link, req kmsg.Request, timeout time.Duration) (*link, 
 			return nil, nil, fmt.Errorf("%w: %w", errNotSent, err)
 		}
 	}
-	resp, err := l.roundTrip(req, timeout)
+	resp, err := u.roundTrip(l, req, timeout)
 	if err != nil {
 		u.target.wrong(l.endpoint)
 		u.hangUp(l)
@@ -237,6 +240,29 @@ func (u *Uplink) call(l *link, req kmsg.Request, timeout time.Duration) (*link, 
 		return l, nil, errNotController // the next call closes it if it goes elsewhere
 	}
 	return l, resp, nil
+}
+
+// roundTrip sends a request on a link. If its timeout is requestTimeout, that adapts to the controller's commits. A broker
+// that gave up on a heartbeat would be fenced, which takes further commits.
+func (u *Uplink) roundTrip(l *link, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+	if timeout != requestTimeout {
+		return l.roundTrip(req, timeout)
+	}
+	began := u.cfg.Clock.Mono()
+	u.mu.Lock()
+	timeout = u.commits.At(began)
+	u.mu.Unlock()
+	resp, err := l.roundTrip(req, timeout)
+	now := u.cfg.Clock.Mono()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	switch {
+	case err == nil:
+		u.commits.Observe(now, 2*now.Sub(began)) // a commit through a distant voter adds two round trips
+	case errors.Is(err, transport.ErrTimeout):
+		u.commits.Needed(now, timeout)
+	}
+	return resp, err
 }
 
 // takeHint learns the active controller from another controller's response. It reports whether the

@@ -190,6 +190,23 @@ func (f *Fetcher) Silent() (leaders []int32) {
 	return leaders
 }
 
+// stuckAfter is the number of consecutive sessions that must time out before a leader is stuck.
+const stuckAfter = 2
+
+// Stuck returns the leaders that accept sessions, but whose responses to fetches do not arrive, in ascending order.
+// An idle or throttled replica gets empty responses, so it does not make a leader stuck.
+func (f *Fetcher) Stuck() (leaders []int32) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for id, p := range f.peers { //det:ok sorted below
+		if p.timeouts.Load() >= stuckAfter {
+			leaders = append(leaders, id)
+		}
+	}
+	slices.Sort(leaders)
+	return leaders
+}
+
 // Stats returns the current statistics.
 func (f *Fetcher) Stats() Stats {
 	s := Stats{BytesIn: f.bytesIn.Load(), Corrupt: f.corrupt.Load(), Streamed: f.streamed.Load()}

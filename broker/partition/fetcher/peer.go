@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/net/transport"
 )
 
 // peerInboxLen is the length at which Put would block. Senders use Offer, which ignores the limit;
@@ -63,6 +64,8 @@ type peer struct {
 	// heardAt is the clock.Mono of the last response, or of the arrival of the first replica. It is 0
 	// while there are no replicas.
 	heardAt atomic.Int64
+	// timeouts counts the consecutive sessions that have timed out before any response to a real fetch.
+	timeouts atomic.Int32
 
 	body []byte // request buffer, reused
 }
@@ -148,6 +151,7 @@ func (p *peer) act() time.Duration {
 	next := p.resumePaused(p.pool.trim(p.now))
 	if len(p.byKey) == 0 {
 		p.heardAt.Store(0)
+		p.timeouts.Store(0)
 		p.hangUp()
 		return next
 	}
@@ -412,6 +416,9 @@ func (m *linkDown) on(p *peer) {
 		return
 	}
 	p.f.cfg.Events.Emit(Disconnected{Leader: p.id, Address: m.l.addr, Err: m.err})
+	if m.l.session != 0 && errors.Is(m.err, transport.ErrTimeout) {
+		p.timeouts.Add(1)
+	}
 	p.nextEndPoint(m)
 	p.hangUp()
 	p.linkAt = p.now.Add(p.f.backoff(p.linkTries))
@@ -461,6 +468,7 @@ func (m *response) on(p *peer) {
 	} else if !m.delayed {
 		if p.link.session != 0 { // merely starting a session proves little
 			p.linkTries = 0
+			p.timeouts.Store(0)
 		}
 		p.heardAt.Store(int64(p.now))
 		p.link.session = m.session

@@ -57,5 +57,5 @@ func (h *Handler) probe(r *kmsg.DescribeClusterRequest) kmsg.Response {
 	if !peerhealth.IsProbe(r) || h.cfg.Isolation == nil {
 		return nil
 	}
-	return peerhealth.NewProbeResponse(h.cfg.Isolation.ControllerSilence())
+	return peerhealth.NewProbeResponse(r, h.cfg.Isolation.ControllerSilence())
 }

@@ -79,8 +79,8 @@ func controllerEvents() []Event {
 		{
 			Name:  "broker-cut-off",
 			Level: "WARN",
-			Meaning: "The broker has no controller, but another broker has one or none responds. It names no leader for " +
-				"replicated partitions, and rejects writes to them.",
+			Meaning: "The broker has no controller, but another broker has one or most do not respond. " +
+				"It names no leader for replicated partitions, and rejects writes to them.",
 			Attrs:  []Attr{{"silence-ms", "time since the last controller response"}},
 			Action: "Restore the network between this broker and the controllers, or start the other nodes.",
 		},
@@ -91,19 +91,27 @@ func controllerEvents() []Event {
 			Action:  "None.",
 		},
 		{
-			Name:    "controller-stepped-back",
+			Name:  "controller-stepped-back",
+			Level: "WARN",
+			Meaning: "The active controller transfers its leadership, because another voter hears brokers that it " +
+				"does not, or because its node is demoted, loses packets or accepts no new connections.",
+			Attrs:  []Attr{{"successor", "node ID of that voter"}, {"brokers", "the brokers that only the successor hears"}},
+			Action: "Unless the node is demoted, check that the brokers can connect to its controller listener.",
+		},
+		{
+			Name:    "controller-commits-stuck",
 			Level:   "WARN",
-			Meaning: "The active controller transfers its leadership, because another voter hears brokers that it does not, its node is demoted, or it accepts no new connections.",
-			Attrs:   []Attr{{"successor", "node ID of that voter"}, {"brokers", "the brokers that only the successor hears"}},
-			Action:  "Unless the node is demoted, check that the brokers can connect to its controller listener.",
+			Meaning: "The active controller gives up its role, because nothing commits although the other voters respond.",
+			Attrs:   []Attr{{"waited-ms", "time without a commit"}},
+			Action:  "Check the MTU of this node's links, and the disk of its metadata log.",
 		},
 		{
 			Name:  "peer-unreachable",
 			Level: "WARN",
-			Meaning: "New connections to the inter-broker listener of a broker in service fail. The controller moves the " +
-				"leaderships of one of the two brokers.",
+			Meaning: "New connections to a broker in service fail, or its large responses do not arrive. " +
+				"The controller moves the leaderships of one of the two brokers.",
 			Attrs:  []Attr{{Key: "broker"}, {Key: "address"}, {Key: "error"}},
-			Action: "Check firewalls, routes, certificates and credentials between this node and the address.",
+			Action: "Check firewalls, routes, the MTU, certificates and credentials between this node and the address.",
 		},
 		{
 			Name:    "peer-reachable",
@@ -127,9 +135,12 @@ func controllerEvents() []Event {
 		{
 			Name:  "broker-demoted",
 			Level: "WARN",
-			Meaning: "This broker is much slower than its peers. It gives up its leaderships, and leaves the ISRs that can " +
-				"spare it.",
-			Attrs: []Attr{{"cause", "`disk` or `network`"}, {"latency-ms", "median duration of a sync or of a heartbeat"}},
+			Meaning: "This broker is much slower than its peers, or keeps failing. It gives up its leaderships, and " +
+				"leaves the ISRs that can spare it.",
+			Attrs: []Attr{
+				{"cause", "`disk`, `network` or `unstable`"},
+				{"latency-ms", "median duration of a sync or of a heartbeat, unless the cause is `unstable`"},
+			},
 			Action: "Repair or replace the disk or the network. If the latency is normal for this broker, set " +
 				"`moldau.demotion.enable` to false for it.",
 		},

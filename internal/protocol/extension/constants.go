@@ -57,8 +57,10 @@ const (
 	TagUnreachableBrokers = 10005
 	TagLatency            = 10006
 	TagAvoidedBrokers     = 10004
+	TagVerdict            = 10010
 	TagVoterReports       = 10008
 	TagSurvey             = 10007
+	TagSurveyGaps         = 10009
 	TagMetadataDirectory  = 10000
 	TagShareDue           = 10000
 	TagShareEpochsBelow   = 10001

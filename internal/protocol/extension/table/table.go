@@ -272,7 +272,7 @@ func Rows() []Row {
 			Name: "TagProbe", Kind: MessageTag, Number: 10500, Since: "0.5.0",
 			Messages:   []string{"DescribeClusterRequest", "DescribeClusterResponse"},
 			Purpose:    "probes a broker, and asks when an active controller last responded to it.",
-			Encoding:   "Request: empty. Response: milliseconds since then int32.",
+			Encoding:   "Request: padding. Response: milliseconds since then int32, then as much padding, up to 12 KiB.",
 			Permission: "none",
 		},
 		{
@@ -367,6 +367,13 @@ func Rows() []Row {
 			Permission: clusterAction,
 		},
 		{
+			Name: "TagVerdict", Kind: MessageTag, Number: 10010, Since: "0.6.0",
+			Messages:   []string{"BrokerHeartbeatResponse"},
+			Purpose:    "asks the broker to probe all its peers, or tells an avoided broker that its metadata does not advance.",
+			Encoding:   "Flags int8 (1: probe all peers, 2: the metadata does not advance).",
+			Permission: clusterAction,
+		},
+		{
 			Name: "TagVoterReports", Kind: MessageTag, Number: 10008, Since: "0.5.0",
 			Messages:   []string{"BrokerHeartbeatRequest", "DescribeQuorumResponse"},
 			Purpose:    "lists the voters that each dedicated voter cannot reach. A voter sends its own report with `TagSurvey`.",
@@ -378,6 +385,13 @@ func Rows() []Row {
 			Messages:   []string{"BrokerHeartbeatRequest", "BrokerHeartbeatResponse"},
 			Purpose:    "asks a voter which brokers it hears. The request has the broker ID -1.",
 			Encoding:   "Request: empty. Response, for each broker: its ID int32, milliseconds since its last request int32.",
+			Permission: clusterAction,
+		},
+		{
+			Name: "TagSurveyGaps", Kind: MessageTag, Number: 10009, Since: "0.6.0",
+			Messages:   []string{"BrokerHeartbeatResponse"},
+			Purpose:    "lists the brokers whose heartbeats have recently had a gap, in the response to `TagSurvey`.",
+			Encoding:   "For each broker: its ID int32, milliseconds since the gap int32.",
 			Permission: clusterAction,
 		},
 		{
@@ -654,9 +668,10 @@ func Rows() []Row {
 		},
 		{
 			Name: "TagDemotion", Kind: RecordTag, Number: 10001, Since: "0.5.0",
-			Messages:   []string{"RegisterBrokerRecord", "BrokerRegistrationChangeRecord"},
-			Purpose:    "records that a broker is demoted because it is slow.",
-			Encoding:   "int8: 1 for its disk, 2 for its network. In a change, -1 ends the demotion.",
+			Messages: []string{"RegisterBrokerRecord", "BrokerRegistrationChangeRecord"},
+			Purpose:  "records that a broker is demoted.",
+			Encoding: "int8: 1 for its disk, 2 for its network, 3 (from level 5) for repeated failures. " +
+				"In a change, -1 ends the demotion.",
 			Permission: metadataLog,
 		},
 		{

@@ -1,0 +1,102 @@
+package controller
+
+import (
+	"testing"
+	"time"
+
+	"github.com/moldau/moldau/broker/cluster/peerhealth"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+)
+
+var (
+	withoutFifth = reports{1: fast, 2: fast, 3: fast}
+	withFifth    = reports{1: fast, 2: fast, 3: fast, 5: fast}
+)
+
+func fixtureWithFifth(t *testing.T, level metaimage.Level) *fixture {
+	f := newFixtureAt(t, level, append(ordersTopic(healthyPartition()), brokerRecord(5, false))...)
+	f.cfg.Adapts = true
+	f.run(time.Second, withFifth)
+	return f
+}
+
+// interruptFifth lets broker 5 miss its heartbeats and return.
+func (f *fixture) interruptFifth(d time.Duration) {
+	f.run(d, withoutFifth)
+	f.run(time.Second, withFifth)
+}
+
+func (f *fixture) wantDemotion(want peerhealth.Cause) {
+	f.t.Helper()
+	got := peerhealth.Cause(f.Image().Broker(5).Demotion)
+	if got != want {
+		f.t.Fatalf("the demotion is %v, want %v", got, want)
+	}
+}
+
+func TestBrokerThatKeepsFailingWaitsLongerEachTime(t *testing.T) {
+	f := fixtureWithFifth(t, metaimage.LevelNewest)
+	f.interruptFifth(10 * time.Second)
+	f.wantDemotion(peerhealth.NotSlow)
+	for _, hold := range []time.Duration{peerhealth.HoldMin, 2 * peerhealth.HoldMin} {
+		f.interruptFifth(10 * time.Second)
+		f.run(hold-2*time.Second, withFifth)
+		f.wantDemotion(peerhealth.Unstable)
+		f.run(2*time.Second, withFifth)
+		f.wantDemotion(peerhealth.NotSlow)
+	}
+}
+
+func TestDampingBeforeLevel5UsesAKnownCause(t *testing.T) {
+	f := fixtureWithFifth(t, metaimage.LevelNewest-1)
+	f.interruptFifth(10 * time.Second)
+	f.interruptFifth(10 * time.Second)
+	f.wantDemotion(peerhealth.SlowNetwork)
+}
+
+func TestBrokersThatFailAlikeAreNotDamped(t *testing.T) {
+	f := newFixture(t, brokerRecord(5, false))
+	f.cfg.Adapts = true
+	for range 3 {
+		f.run(time.Second, withFifth)
+		f.wantDemotion(peerhealth.NotSlow)
+		f.run(10*time.Second, reports{1: fast, 2: fast})
+	}
+}
+
+func TestSessionFollowsTheRoundTrip(t *testing.T) {
+	f := fixtureWithFifth(t, metaimage.LevelNewest)
+	wantConfigured := func(when string) {
+		if got := f.SessionTimeoutOf(5); got != f.cfg.SessionTimeout {
+			t.Fatalf("%s, the session timeout is %v", when, got)
+		}
+	}
+	f.interruptFifth(2 * time.Second)
+	wantConfigured("after one pause")
+	for i := range 10 {
+		f.run(time.Second, withoutFifth)
+		if f.Image().Broker(5).Fenced && i > 5 {
+			t.Fatalf("the broker is still fenced before its heartbeat %d", i)
+		}
+		f.run(f.cfg.HeartbeatInterval, withFifth)
+	}
+	f.run(time.Second, withFifth)
+	wantConfigured("on a fast network")
+}
+
+func TestOneReportDoesNotCondemnALeader(t *testing.T) {
+	type ids = []int32
+	f := newFixture(t, append(ordersTopic(healthyPartition()), ordersConfigs("min.insync.replicas=2")...)...)
+	f.run(2*time.Second, reports{1: sees(ids{2, 3}), 2: sees(ids{3}), 3: sees(ids{2}, 1)})
+	f.wantPartition(1, 1, 2, 3) // broker 2 has not probed the leader yet
+	f.run(time.Second, reports{1: sees(ids{2, 3}), 2: sees(ids{1, 3}), 3: sees(ids{2}, 1)})
+	f.wantPartition(1, 1, 2)
+}
+
+func TestAvoidedBrokerLeadsAPartitionThatNeedsIt(t *testing.T) {
+	type ids = []int32
+	p := partitionRecord(1, ids{1, 3}, ids{1, 3})
+	f := newFixture(t, append(ordersTopic(p), ordersConfigs("min.insync.replicas=2")...)...)
+	f.run(2*time.Second, reports{1: sees(ids{2, 3}), 2: sees(ids{1, 3}), 3: sees(ids{2}, 1)})
+	f.wantPartition(3, 1, 3)
+}

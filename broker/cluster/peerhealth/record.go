@@ -1,0 +1,80 @@
+package peerhealth
+
+import (
+	"time"
+
+	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
+)
+
+const (
+	// A failure adds a penalty, which elapses in real time. A broker is unstable while it exceeds longPenalty. That
+	// takes two long failures within 90 seconds, or short ones that are less than 15 seconds apart.
+	shortPenalty = 15 * time.Second
+	longPenalty  = 90 * time.Second
+	penaltyMax   = 2 * longPenalty
+	// longFailure is the shortest failure with the long penalty.
+	longFailure = time.Second
+	// actWithin is the time after a failure in which it can cause a demotion.
+	actWithin = 10 * time.Second
+
+	// HoldMin and holdMax limit how long a demoted broker must be healthy before the demotion ends.
+	HoldMin = 30 * time.Second
+	holdMax = 8 * time.Minute
+	// relapseWithin is the time after a recovery in which another demotion is a relapse.
+	relapseWithin = 10 * time.Minute
+)
+
+// Record is the controller's memory of the failures of one broker incarnation. The zero value has none.
+type Record struct {
+	penaltyEnd   clock.Mono
+	failedAt     clock.Mono // the end of the last failure, or 0
+	relapses     int
+	relapseUntil clock.Mono
+}
+
+// Failed records a failure that ends or is noticed now.
+func (r *Record) Failed(now clock.Mono, lasted time.Duration) {
+	penalty := shortPenalty
+	if lasted >= longFailure {
+		penalty = longPenalty
+	}
+	r.penaltyEnd = now.Add(min(r.Penalty(now)+penalty, penaltyMax))
+	r.failedAt = now
+}
+
+// Penalty returns the weight of the recent failures.
+func (r *Record) Penalty(now clock.Mono) time.Duration { return max(r.penaltyEnd.Sub(now), 0) }
+
+// Unstable reports whether the broker has just failed again. worstPeer is the highest penalty of another broker.
+// If all brokers fail alike, none is at fault.
+func (r *Record) Unstable(now clock.Mono, worstPeer time.Duration) bool {
+	return r.Since(now) < actWithin && r.Penalty(now) > max(longPenalty, 2*worstPeer)
+}
+
+// Since returns the time since the last failure, or Never.
+func (r *Record) Since(now clock.Mono) time.Duration {
+	if r.failedAt == 0 {
+		return Never
+	}
+	return now.Sub(r.failedAt)
+}
+
+// Demoted records the start of a demotion.
+func (r *Record) Demoted(now clock.Mono) {
+	switch {
+	case now < r.relapseUntil:
+		r.relapses++
+	case r.relapseUntil != 0:
+		r.relapses = 0
+	}
+	r.relapseUntil = 0
+}
+
+// Recovered records that a demotion ends because the broker has been healthy for its hold.
+func (r *Record) Recovered(now clock.Mono) { r.relapseUntil = now.Add(relapseWithin) }
+
+// Hold returns how long the broker must be healthy before its demotion ends. first doubles with each relapse.
+func (r *Record) Hold(first time.Duration) time.Duration {
+	return retry.Between(first, holdMax).Delay(r.relapses)
+}
