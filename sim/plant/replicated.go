@@ -88,7 +88,34 @@ func replicated() []Plant {
 		{
 			Name: "unreachable-leader-stays", Scenario: "degraded-minority", By: []string{"liveness"},
 			About: "a leader that its followers cannot reach is not replaced",
-			Edits: []Edit{{"broker/cluster/controller/avoid.go", "decisionBuilder.replaceAvoided", "if !a.settled(t) {", "if !a.settled(t) || true {"}},
+			Edits: []Edit{{"broker/cluster/controller/avoid.go", "decisionBuilder.replaceAvoided", "if !a.settled() {", "if !a.settled() || true {"}},
+		},
+		{
+			Name: "timeouts-are-fixed", Scenario: "degraded-minority", By: []string{"liveness"},
+			About: "the timeouts of elections and leases do not adapt to a slow majority",
+			Edits: []Edit{{"broker/cluster/patience/timeout.go", "Timeout.raise", "min(to, t.Max)", "min(to, t.Min)"}},
+		},
+		{
+			Name: "small-messages-prove-health", Scenario: "degraded-minority", By: []string{"liveness"},
+			About: "heartbeats and small probes keep a node in its roles although its large packets are lost",
+			Edits: []Edit{
+				{"broker/cluster/quorum/loop.go", "loop.tick", "l.watchCommits(t.Mono)", ""},
+				{"broker/cluster/prober/call.go", "probeLink", "peerhealth.ProbePaddingBytes", "0"},
+				{"broker/cluster/peerhealth/reach.go", "Reach.Probed", "err == nil && p.stuck", "false"},
+			},
+		},
+		{
+			Name: "one-report-condemns", Scenario: "degraded-minority", By: []string{"liveness", "resources"},
+			About: "one silent broker deposes the controller, and one peer without a controller reassures a broker",
+			Edits: []Edit{
+				{"broker/cluster/peerhealth/succession.go", "Comparison.Gains", "!most &&", "!most && false &&"},
+				{"broker/cluster/peerhealth/isolation.go", "Isolation.Decide", "reached < missed", "reached < min(missed+1, 2)"},
+			},
+		},
+		{
+			Name: "failures-are-forgotten", Scenario: "degraded-minority", By: []string{"liveness", "resources"},
+			About: "a broker that keeps failing returns at once each time",
+			Edits: []Edit{{"broker/cluster/controller/blame.go", "Machine.noteFailure", "m.cfg.Adapts", "false"}},
 		},
 		{
 			Name: "deaf-voter-deposes", Scenario: "voter-cannot-receive", By: []string{"liveness"},

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/draws"
@@ -31,6 +32,8 @@ const (
 	demandEvery = 2 * time.Second
 	// impatientTimeout is the request timeout of the producer that measures appends.
 	impatientTimeout = time.Second
+	// zones is the number of zones of the layout with six brokers.
+	zones = 3
 )
 
 // DegradedMinority leaves faults on a minority of the nodes, and demands progress from the others.
@@ -38,13 +41,28 @@ func DegradedMinority() harness.Scenario {
 	return harness.Scenario{
 		Name:   "degraded-minority",
 		Weight: 3,
-		About: "a minority of the nodes has closed ports, broken or lossy links, slow or hung disks, or pauses, until the end: " +
-			"producers, groups, transactions and admin requests keep making progress",
+		About: "a minority of the nodes has closed ports, broken, lossy, distant or flapping links, a wrong MTU, " +
+			"slow or hung disks, or pauses, until the end: clients keep making progress, and the changes of leaders end",
 		Strikes: 30 * time.Second,
 		Plan: func(d *harness.Draw) harness.Plan {
 			five := draws.Shape{Nodes: 5, Voters: 5, Groups: 5}
 			separate := draws.Shape{Nodes: 6, Voters: 3, Dedicated: true}
 			layout := draws.OneOf(d.Rand, draws.ThreeNodes, draws.ThreeNodes, draws.ThreeNodes, draws.ThreeNodes, draws.ThreeNodes, draws.ThreeNodes, five, separate)
+			seen := newDecisions()
+			timeout := impatientTimeout
+			script := func(s *harness.Stage) { breakMinority(s, layout, d.Duration, seen) }
+			switch d.Rand.IntN(12) {
+			case 0, 1:
+				layout = draws.ThreeNodes
+				timeout = slowTimeout
+				script = func(s *harness.Stage) { needSlowNode(s, seen) }
+			case 2:
+				layout = draws.Shape{Nodes: 2 * zones, Voters: zones}
+				script = func(s *harness.Stage) { isolateZone(s, seen) }
+			case 3:
+				layout = draws.ThreeNodes
+				script = func(s *harness.Stage) { flapLink(s, seen) }
+			}
 			replicas := layout.Voters
 			g := &harness.Generator{Draw: d, Plan: harness.Plan{FullSize: true, Nodes: layout.NodeConfigs(d.Rand), Net: draws.LAN(d.Rand)}}
 			g.Topics = draws.ReplicatedTopics(d.Rand, 2, int16(replicas), replicas/2+1)
@@ -57,17 +75,25 @@ func DegradedMinority() harness.Scenario {
 			g.Set("transaction.state.log.min.isr", replicas/2+1)
 			g.Set("min.insync.replicas", replicas/2+1)
 			g.Set("leader.imbalance.check.interval.seconds", draws.OneOf(d.Rand, 1, 5, 300))
-			g.AddClients(steadyClients)
-			g.Script = func(s *harness.Stage) { breakMinority(s, layout, d.Duration) }
+			if layout.Nodes == 2*zones && !layout.Dedicated {
+				for i := range g.Nodes {
+					g.Nodes[i].Own = append(g.Nodes[i].Own, config.Property{Name: "broker.rack", Value: fmt.Sprint(i % zones)})
+				}
+			}
+			g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
+				return steadyClients(draw, topics, timeout)
+			})
+			g.Emitted = seen.note
+			g.Script = script
 			return g.Plan
 		},
 	}
 }
 
 // steadyClients draws clients that behave well, so that only the cluster can stall them.
-func steadyClients(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
+func steadyClients(draw *rand.Rand, topics []*actor.Topic, timeout time.Duration) []actor.Actor {
 	writer := draws.Prober(topics[0])
-	writer.Timeout = impatientTimeout
+	writer.Timeout = timeout
 	consumer := draws.Consumer(draw, topics)
 	consumer.Committed = true
 	churned := topics[0].Spec
@@ -88,7 +114,7 @@ func steadyClients(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {
 }
 
 // breakMinority breaks some nodes for good, may disturb a healthy one, and then demands progress.
-func breakMinority(s *harness.Stage, layout draws.Shape, duration time.Duration) {
+func breakMinority(s *harness.Stage, layout draws.Shape, duration time.Duration, seen *decisions) {
 	first := s.Between(harness.ApartFirst, harness.FirstFaultBy)
 	if !s.Next(first) {
 		return
@@ -98,15 +124,21 @@ func breakMinority(s *harness.Stage, layout draws.Shape, duration time.Duration)
 	defer background.Wait()
 	ended := make(chan struct{})
 	defer close(ended)
+	seen.restart()
+	suspects, faults := bad, 0
 	for _, n := range bad {
+		b := &badNode{Stage: s, node: n, background: &background, ended: ended}
 		for range draws.OneOf(s.Rand, 1, 1, 1, 2) {
 			f := draws.OneOf(s.Rand, lastingFaults...)
 			s.World.Trace("inject", fmt.Sprintf("degraded-minority: %s %s", f.name, n.Host))
-			f.strike(&badNode{Stage: s, node: n, background: &background, ended: ended})
+			f.strike(b)
+			faults++
 		}
+		suspects = slices.Concat(suspects, b.others)
 	}
 	if s.Rand.IntN(3) == 0 {
 		disturbHealthy(s, bad)
+		faults++
 	}
 	factor := time.Duration(1)
 	if len(bad) > 1 && !layout.Dedicated {
@@ -119,6 +151,9 @@ func breakMinority(s *harness.Stage, layout draws.Shape, duration time.Duration)
 		}
 	}
 	s.World.Sleep(factor*requestsWithin, nil) // the heal must not help to meet the last demand
+	if faults == 1 {
+		seen.expectCalm(s, suspects)
+	}
 }
 
 // minority draws the bad nodes. The active controller is often one of them.
@@ -162,10 +197,14 @@ func disturbHealthy(s *harness.Stage, bad []*world.Node) {
 	}
 }
 
-func demandProgress(s *harness.Stage, factor time.Duration) {
+func demandAppends(s *harness.Stage, why string, within time.Duration) {
 	for partition := range s.Topics[0].Partitions() {
-		s.Available(s.Topics[0], partition, "a minority was half broken", factor*appendsWithin)
+		s.Available(s.Topics[0], partition, why, within)
 	}
+}
+
+func demandProgress(s *harness.Stage, factor time.Duration) {
+	demandAppends(s, "a minority was half broken", factor*appendsWithin)
 	for _, kind := range []history.Kind{history.KindCommitOffset, history.KindEndTxn, history.KindCreateTopic} {
 		s.Succeeds(kind, factor*requestsWithin)
 	}

@@ -22,6 +22,8 @@ type badNode struct {
 	// background runs the faults that repeat, until ended is closed.
 	background *sync.WaitGroup
 	ended      <-chan struct{}
+	// others lists the other ends of the faults that concern a single link. Either end may be blamed for those.
+	others []*world.Node
 }
 
 type lastingFault struct {
@@ -37,6 +39,9 @@ var lastingFaults = []lastingFault{
 	{"cannot-call", (*badNode).closePeersPorts},
 	{"cut", (*badNode).cut},
 	{"loss", (*badNode).losePackets},
+	{"distant", func(b *badNode) { b.delayLinks(b.peers()) }},
+	{"mtu", (*badNode).dropLargePackets},
+	{"mtu", (*badNode).dropLargePackets},
 	{"slow-disk", (*badNode).slowDisk},
 	{"hung-disk", (*badNode).hangDisk},
 	{"pauses", (*badNode).pause},
@@ -45,7 +50,11 @@ var lastingFaults = []lastingFault{
 // peers draws one other node, or all of them.
 func (b *badNode) peers() []*world.Node {
 	all := slices.DeleteFunc(slices.Clone(b.World.Nodes()), func(n *world.Node) bool { return n == b.node })
-	return draws.OneOf(b.Rand, all, all, []*world.Node{draws.OneOf(b.Rand, all...)})
+	peers := draws.OneOf(b.Rand, all, all, []*world.Node{draws.OneOf(b.Rand, all...)})
+	if len(peers) == 1 {
+		b.others = append(b.others, peers...)
+	}
+	return peers
 }
 
 func (b *badNode) closeOwnPorts() {
@@ -106,8 +115,38 @@ func (b *badNode) losePackets() {
 	}
 }
 
+// delayLinks lengthens the round trips, equally in both directions or mostly in one.
+func (b *badNode) delayLinks(peers []*world.Node) {
+	roundTrip := draws.OneOf(b.Rand, 150*time.Millisecond, 300*time.Millisecond, 600*time.Millisecond, time.Second)
+	out := roundTrip * draws.OneOf[time.Duration](b.Rand, 1, 5, 5, 9) / 10
+	for _, peer := range peers {
+		b.World.Trace("inject", fmt.Sprintf("degraded-minority: %s, %v out and %v in", peer.Host, out, roundTrip-out))
+		b.Link(b.node, peer, func(l *simnet.Link) { l.Delay = out })
+		b.Link(peer, b.node, func(l *simnet.Link) { l.Delay = roundTrip - out })
+	}
+}
+
+// dropLargePackets limits the size of packets in one direction or in both, as a wrong MTU does.
+func (b *badNode) dropLargePackets() {
+	direction := draws.OneOf(b.Rand, "in", "out", "both")
+	size := draws.OneOf[int64](b.Rand, 500, packetBytes)
+	limit := func(l *simnet.Link) { l.WriteBytesMax = size }
+	for _, peer := range b.peers() {
+		b.World.Trace("inject", fmt.Sprintf("degraded-minority: %s, %s, up to %d bytes", peer.Host, direction, size))
+		if direction != "out" {
+			b.Link(peer, b.node, limit)
+		}
+		if direction != "in" {
+			b.Link(b.node, peer, limit)
+		}
+	}
+}
+
 func (b *badNode) slowDisk() {
-	latency := draws.OneOf(b.Rand, 200*time.Millisecond, 700*time.Millisecond, 3*time.Second)
+	b.delaySyncs(draws.OneOf(b.Rand, 200*time.Millisecond, 700*time.Millisecond, 3*time.Second))
+}
+
+func (b *badNode) delaySyncs(latency time.Duration) {
 	b.World.Trace("inject", fmt.Sprintf("degraded-minority: syncs take %v", latency))
 	b.Injector.Site("script", b.node).Disk(func(f *simfs.Faults) { f.SyncLatency = latency })
 }

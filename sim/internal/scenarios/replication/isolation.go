@@ -141,7 +141,7 @@ func OneWayPartitions() harness.Scenario {
 	}
 }
 
-// packetBytes is more than a probe needs, and less than a fetch response with the records of a few seconds.
+// packetBytes is more than a heartbeat needs, and less than a fetch response with the records of a few seconds.
 const packetBytes = 1400
 
 // SlowFollower blocks only the link between the leader and one follower, or only its large writes.
@@ -164,7 +164,7 @@ func SlowFollower() harness.Scenario {
 			s.Available(s.Topics[0], 0, follower+" was cut off from "+leader.Host+", the leader", harness.LaggingMax)
 			if s.Rand.IntN(2) == 0 {
 				s.World.Fabric.Partition(leader.Host, follower)
-			} else { // probes pass, so the controller does not know that the link is broken
+			} else {
 				defer s.Injector.Site("script", leader).Link(leader.Host, follower, func(l *simnet.Link) { l.WriteBytesMax = packetBytes })()
 				s.World.Fabric.HalfOpen(leader.Host, follower)
 			}
