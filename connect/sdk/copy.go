@@ -60,6 +60,8 @@ type Copy struct {
 	Mode CopyMode
 	// Name is the table, collection, index or key prefix. Server distinguishes equal names, and is never shown.
 	Name, Server string
+	// NameOf is set if Name has placeholders for the fields of a change event. It returns the name for an event, or "".
+	NameOf func(event any) string
 	// Truncates means that Put empties the destination for a record with Truncate. Otherwise the task stops at such a
 	// record until the user has done that.
 	Truncates bool

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,7 +35,7 @@ func (s *sourceRun) earlierRecords(ctx context.Context, topic string) (sdk.Write
 	switch {
 	case own && !shared:
 		return sdk.OwnWriter, nil
-	case shared && !own:
+	case shared && !own && s.UsedTopics != nil:
 		return sdk.NoWriter, nil
 	}
 	return sdk.UnknownWriter, nil
@@ -60,12 +61,15 @@ func (s *sourceRun) hasUsed(connector, topic string) bool {
 	return s.UsedTopics != nil && slices.Contains(s.UsedTopics(connector), topic)
 }
 
-// hasOtherSource reports whether another source connector has used a topic.
+// hasOtherSource reports whether another source connector has used a topic. A standalone worker does not store that,
+// so it goes by the prefixes of the topics.
 func (s *sourceRun) hasOtherSource(topic string) bool {
 	for name, config := range s.configs() { //det:ok the result is a disjunction
 		connector, _ := s.Connectors.Find(config["connector.class"])
 		isOther := name != s.id.Connector && connector != nil && connector.Kind == sdk.Source
-		if isOther && s.hasUsed(name, topic) {
+		prefix := config["topic.prefix"]
+		mayUse := s.UsedTopics == nil && prefix != "" && strings.HasPrefix(topic, prefix+".")
+		if isOther && (mayUse || s.hasUsed(name, topic)) {
 			return true
 		}
 	}

@@ -24,6 +24,7 @@ type topicHeads struct {
 	// grown means that a head has a FormerCount. unhashed means that the keys do not determine the partitions in
 	// Kafka's default way, so that the heads' counts are accidents.
 	grown, unhashed bool
+	offline         unseen // the partitions without a leader, unless the keys that may come from them wait
 }
 
 // others returns the heads without that of one partition.
@@ -95,16 +96,20 @@ const (
 
 // readHeads reads the records at the committed offsets of a topic. Committed offsets are all that the tasks share.
 func (s *sinkRun) readHeads(ctx context.Context, topic string) (*topicHeads, error) {
-	found, err := s.readHeadsAt(ctx, topic, atCommitted)
+	found, err := s.readHeadsAt(ctx, topic, atCommitted, nil)
 	if err == nil {
+		found.assumeGrowth(s.heads[topic])
 		s.heads[topic] = found
 	}
 	return found, err
 }
 
-func (s *sinkRun) readHeadsAt(ctx context.Context, topic string, at headPlace) (found *topicHeads, err error) {
+// readHeadsAt reads no record before the offsets in least, which may be nil.
+func (s *sinkRun) readHeadsAt(
+	ctx context.Context, topic string, at headPlace, least unseen,
+) (found *topicHeads, err error) {
 	err = s.probe(ctx, func(client *kgo.Client) (err error) {
-		found, err = s.readHeadsOnce(ctx, client, topic, at)
+		found, err = s.readHeadsOnce(ctx, client, topic, at, least)
 		return err
 	})
 	if err != nil {
@@ -150,35 +155,47 @@ func (s *sinkRun) note(to *sample, r *kgo.Record) bool {
 }
 
 func (s *sinkRun) readHeadsOnce(
-	ctx context.Context, client *kgo.Client, topic string, at headPlace,
+	ctx context.Context, client *kgo.Client, topic string, at headPlace, least unseen,
 ) (*topicHeads, error) {
-	found := &topicHeads{atMs: s.Clock.Wall()}
+	found := &topicHeads{atMs: s.Clock.Wall(), offline: unseen{}}
 	admin := kadm.NewClient(client)
-	written, err := admin.ListEndOffsets(ctx, topic) // before the stable offsets, so that a difference is a transaction
-	if cmp.Or(err, written.Error()) != nil {
-		return nil, cmp.Or(err, written.Error())
-	}
 	topics, err := admin.ListTopics(ctx, topic)
 	if cmp.Or(err, topics.Error()) != nil {
 		return nil, cmp.Or(err, topics.Error())
 	}
-	o, err := fetchOffsetsOf(ctx, admin, topics, s.access())
-	if err != nil {
-		return nil, err
+	list := func(isolation int8, timestamp int64) (offsets map[int32]int64) {
+		if err == nil {
+			offsets, err = listOnline(ctx, client, topics[topic], isolation, timestamp)
+		}
+		return offsets
 	}
-	present := int32(len(o.ends[topic]))
+	written := list(0, logEnd) // before the stable offsets, so that a difference is a transaction
+	ends, begins := list(readCommitted, logEnd), list(0, logStart)
+	if err != nil {
+		return nil, fmt.Errorf("list offsets: %w", err)
+	}
+	group, err := admin.FetchOffsets(ctx, s.access().sinkGroup)
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("fetch the offsets of group %s: %w", s.access().sinkGroup, err)
+	}
+	present := int32(len(topics[topic].Partitions))
 	for p := range present {
-		if written[topic][p].Offset > 0 {
+		committed, isKnown := group.Lookup(topic, p)
+		end, isOnline := ends[p]
+		if written[p] > 0 || committed.At > 0 {
 			found.used = int(p) + 1
 		}
-		committed, isKnown := o.committed.Lookup(topic, p)
-		from, end := o.begins[topic][p].Offset, o.ends[topic][p]
+		if !isOnline {
+			found.heads, found.offline[p] = append(found.heads, capture.Head{Unknown: true}), max(committed.At, 0)
+			continue
+		}
+		from := max(begins[p], least[p])
 		if at == atCommitted {
 			from = max(from, committed.At)
 		}
 		var read sample
 		isLast := func(r *kgo.Record) bool { return s.note(&read, r) }
-		more, err := scan(ctx, client, topics[topic], p, from, end.Offset, s.parse, isLast)
+		more, err := scan(ctx, client, topics[topic], p, from, end, s.parse, isLast)
 		if err != nil {
 			return nil, err
 		}
@@ -187,7 +204,7 @@ func (s *sinkRun) readHeadsOnce(
 		if count != 0 && count < present {
 			head.FormerCount, found.grown = count, true
 		}
-		hasMore := more || written[topic][p].Offset > end.Offset
+		hasMore := more || written[p] > end
 		if at == atCommitted { // noticeOlderKeys looks for a key that it has never seen
 			head.Hashes, head.SampledMs = read.hashes, read.lastMs
 			if !hasMore {

@@ -31,8 +31,8 @@ func schemaName(s *sdk.Schema) string {
 
 // hasPartition reports whether the sink's client knows a partition.
 func (s *sinkRun) hasPartition(topic string, partition int) bool {
-	leader, _, _ := s.client.PartitionLeader(topic, int32(partition)) // an error comes without a leader
-	return leader >= 0
+	leader, _, err := s.client.PartitionLeader(topic, int32(partition))
+	return leader >= 0 || err != nil // an offline partition has an error
 }
 
 // noticeGrowth discards the heads of a topic that has received more partitions.
@@ -99,7 +99,7 @@ func (s *sinkRun) noticeOlderKeys(ctx context.Context, state *reading, raw *kgo.
 		return err
 	}
 	if s.starts[raw.Topic] == nil {
-		s.starts[raw.Topic], err = s.readHeadsAt(ctx, raw.Topic, atLogStart)
+		s.starts[raw.Topic], err = s.readHeadsAt(ctx, raw.Topic, atLogStart, nil)
 	}
 	if err != nil {
 		return err

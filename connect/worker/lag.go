@@ -50,13 +50,6 @@ func fetchSinkOffsets(ctx context.Context, client *kgo.Client, p *Plan, as accou
 	if o.topics, err = p.existingTopics(ctx, admin, as); err != nil || len(o.topics) == 0 {
 		return o, err
 	}
-	return fetchOffsetsOf(ctx, admin, o.topics, as)
-}
-
-func fetchOffsetsOf(
-	ctx context.Context, admin *kadm.Client, topics kadm.TopicDetails, as account,
-) (o sinkOffsets, err error) {
-	o.topics = topics
 	o.ends, err = admin.ListCommittedOffsets(ctx, o.topics.Names()...)
 	if err = cmp.Or(err, o.ends.Error()); err != nil {
 		return o, fmt.Errorf("list end offsets: %w", err)

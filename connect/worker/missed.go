@@ -149,7 +149,14 @@ func (s *sinkRun) review(ctx context.Context) error {
 	s.reviewDue = s.Clock.Mono().Add(reviewInterval)
 	clear(s.cleanups)
 	clear(s.starts)
+	clear(s.returned)
 	idle := s.idlePartitions()
+	for _, tp := range idle {
+		err := s.checkUnseen(ctx, tp, s.readingOf(tp))
+		if err != nil {
+			return err
+		}
+	}
 	if len(idle) == 0 {
 		return nil
 	}

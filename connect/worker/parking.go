@@ -50,6 +50,9 @@ func (s *sinkRun) admit(ctx context.Context, fetches kgo.Fetches) (ready []*kgo.
 func (s *sinkRun) admitPartition(ctx context.Context, p kgo.FetchTopicPartition) (int, error) {
 	tp, to := partitionOf(p.Records[0]), s.copyOf(p.Topic)
 	state, err := s.checkPosition(ctx, p)
+	if err == nil {
+		err = s.checkUnseen(ctx, tp, state)
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -16,6 +16,7 @@ type reading struct {
 	next      int64 // the offset after the last examined record
 	formats   keyFormats
 	count     partitionCount
+	unseen    unseen
 	fromStart bool // see storedReceipt.FromStart
 	polled    bool // next does not come from a committed offset
 	moved     bool // the partition has had records since the last review
@@ -46,7 +47,7 @@ func (s *sinkRun) offsetsFetched(_ context.Context, _ *kgo.Client, resp *kmsg.Of
 			}
 			s.readings[tp] = &reading{
 				Progress: stored.Progress, next: p.Offset, formats: keyFormats{last: stored.KeyFormat},
-				fromStart: stored.FromStart,
+				fromStart: stored.FromStart, unseen: parseUnseen(stored.Unseen),
 			}
 		}
 	}
@@ -62,10 +63,15 @@ func (s *sinkRun) readingOf(tp sdk.TopicPartition) *reading {
 // noteReading makes the state of a partition part of its next commit. The stored ReadMs follows only the records that
 // the sink has accepted.
 func (s *sinkRun) noteReading(tp sdk.TopicPartition, state *reading) {
+	heads := s.heads[tp.Topic]
+	if heads != nil && len(heads.offline) > 0 && state.formats.last != 0 {
+		state.unseen = state.unseen.with(heads.offline)
+	}
 	now := s.Clock.Mono()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.receiptLocked(tp, now)
+	r.Unseen = state.unseen.text()
 	s.readings[tp], r.StartedMs, r.KeyFormat, r.FromStart = state, state.StartedMs, state.formats.last, state.fromStart
 }
 

@@ -33,6 +33,8 @@ type storedReceipt struct {
 	KeyFormat uint32 `json:"keys,omitempty"`
 	// FromStart means that the sink has read the partition from its start, with a version that applies truncates.
 	FromStart bool `json:"fromStart,omitempty"`
+	// Unseen is the text of reading.unseen.
+	Unseen string `json:"unseen,omitempty"`
 }
 
 // parseReceipt returns the zero value for the metadata of other programs and releases.

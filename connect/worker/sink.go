@@ -54,6 +54,7 @@ type sinkRun struct {
 	copies               map[string]sdk.Copy
 	cleanups             map[string]cleanup
 	heads, starts        map[string]*topicHeads // at the committed offsets, and at the log start offsets
+	returned             map[string]*topicHeads // for checkUnseen
 	hasher               kgo.TopicPartitioner
 	probing              *kgo.Client
 	polledMs             int64 // when the last poll returned
@@ -84,6 +85,7 @@ func newSinkRun(t *task) *sinkRun {
 	s.readings, s.parked = map[sdk.TopicPartition]*reading{}, map[sdk.TopicPartition]*parked{}
 	s.copies, s.heads = map[string]sdk.Copy{}, map[string]*topicHeads{}
 	s.starts, s.hasher = map[string]*topicHeads{}, kgo.StickyKeyPartitioner(nil).ForTopic("")
+	s.returned = map[string]*topicHeads{}
 	s.cleanups, s.reviewDue = map[string]cleanup{}, s.began.Add(reviewDelay)
 	s.lease.heartbeat = s.confirmAssignment
 	s.flushed.Store(int64(s.began))

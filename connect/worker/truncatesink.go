@@ -227,8 +227,12 @@ func (s *sinkRun) doubtOf(ctx context.Context, r *sdk.Record, to sdk.Copy) (stri
 		}
 	}
 	for _, topic := range o.topics.Names() {
-		if topic != r.From.Topic && isSame(s.copyOf(topic), to) {
-			return "the destination also receives the topic " + topic, nil
+		if topic == r.From.Topic {
+			continue
+		}
+		shares, err := s.sharesDestination(ctx, o, topic, r, to)
+		if shares || err != nil {
+			return "the destination also receives the topic " + topic, err
 		}
 	}
 	configs := s.configs()
@@ -237,6 +241,9 @@ func (s *sinkRun) doubtOf(ctx context.Context, r *sdk.Record, to sdk.Copy) (stri
 			continue
 		}
 		shares, err := s.writesTo(ctx, configs[name], to)
+		if !shares && err == nil && to.NameOf != nil {
+			shares, err = s.writesTo(ctx, configs[name], sdk.Copy{Name: to.NameOf(r.Value.Value), Server: to.Server})
+		}
 		if shares || err != nil {
 			return "the connector " + name + " also writes to the destination", err
 		}

@@ -45,6 +45,7 @@ func (s *sourceRun) deliverTruncate(ctx context.Context, r *sdk.Record) error {
 		return err
 	}
 	marker := capture.Truncate{Shared: r.Truncate.Shared || r.Topic != origin.topic, Unwrapped: r.Truncate.Unwrapped}
+	marker.Shared = marker.Shared || s.hasOtherSource(out.Topic)
 	err = s.attempt(ctx, retryTimeout, func() error { return s.number(ctx, out.Topic, &marker) })
 	if err != nil {
 		return err

@@ -74,12 +74,22 @@ func Sink() *sdk.Connector {
 func copyOf(c *sdk.Config, topic string) sdk.Copy {
 	name, err := tableName(c, topic, nil)
 	bySource := err != nil // only a change event has the source block
+	var nameOf func(any) string
 	if bySource {
 		name = strings.ReplaceAll(c.Text(formatKey), "${topic}", topic)
+		nameOf = func(value any) string {
+			event, _ := value.(*sdk.Struct)
+			if event == nil {
+				return ""
+			}
+			source, _ := event.Get("source").(*sdk.Struct)
+			table, _ := tableName(c, topic, source) // Put reports the error
+			return table
+		}
 	}
 	return sdk.Copy{
 		Mode: sdk.CopyModeOf(c.Lower("insert.mode") != "insert", c.Bool("delete.enabled")),
-		Name: name, Server: c.Text("connection.url"), Truncates: true, IgnoresTombstones: bySource,
+		Name: name, NameOf: nameOf, Server: c.Text("connection.url"), Truncates: true, IgnoresTombstones: bySource,
 	}
 }
 

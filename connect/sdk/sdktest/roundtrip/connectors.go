@@ -91,8 +91,7 @@ func configureSQL(ctx context.Context, c *Case) (map[string]string, error) {
 	for i, t := range c.Tables {
 		if t.Copy = strings.ReplaceAll(c.Topics[i], ".", "_"); bySource {
 			t.Copy, p["table.name.format"] = t.Name, "${source.schema}.${source.table}"
-			p["truncate.enabled"] = "true" // with such a name, the sink cannot tell whether two topics share a table
-			if c.Engine.name == "mysql" {  // MySQL has no schemas
+			if c.Engine.name == "mysql" { // MySQL has no schemas
 				p["table.name.format"] = "${source.table}"
 			}
 		}
