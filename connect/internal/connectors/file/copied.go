@@ -1,8 +1,10 @@
 package file
 
 import (
+	"hash/crc32"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -13,9 +15,9 @@ const copyTimeout = time.Minute
 // awaitsLog reports whether a new name may be the copy that logrotate's copytruncate makes of a log that the task
 // reads. The log's follower continues in that copy, so a follower of its own would repeat the lines.
 func (c *scan) awaitsLog(name string) bool {
-	for _, log := range logNames(name) {
+	for _, log := range slices.Concat(logNames(name), c.logsWithHead(name)) {
 		f := c.files[log]
-		if f == nil || f.renamed {
+		if f == nil || f.renamed || log == name {
 			continue
 		}
 		if f.info == nil { // the truncation was noticed for another name
@@ -36,6 +38,44 @@ func (c *scan) awaitsLog(name string) bool {
 		}
 	}
 	return false
+}
+
+// twinsMax is the number of files with the same first bytes beyond which those bytes identify no log, as with a long
+// CSV header. Without a limit, each new file would be compared with all of them.
+const twinsMax = 16
+
+// logsWithHead returns the files that the task has read, and that started with the same bytes as a new file.
+func (c *scan) logsWithHead(name string) (logs []string) {
+	if c.byHead == nil {
+		c.byHead = map[int64]map[uint32][]string{}
+		for log, f := range c.files { //det:ok sorted below
+			if f.position == 0 || f.headSize == 0 {
+				continue
+			}
+			if c.byHead[f.headSize] == nil {
+				c.byHead[f.headSize] = map[uint32][]string{}
+			}
+			c.byHead[f.headSize][f.head] = append(c.byHead[f.headSize][f.head], log)
+		}
+	}
+	if len(c.byHead) == 0 {
+		return nil
+	}
+	file, err := c.task.Config.Host.Files.Open(name)
+	if err != nil { // reading the file reports the error
+		return nil
+	}
+	defer file.Close()
+	head := make([]byte, headBytes)
+	n, _ := file.ReadAt(head, 0)        // likewise
+	for size, bySum := range c.byHead { //det:ok sorted below
+		twins := bySum[crc32.ChecksumIEEE(head[:min(size, int64(n))])]
+		if size <= int64(n) && len(twins) <= twinsMax {
+			logs = append(logs, twins...)
+		}
+	}
+	slices.Sort(logs)
+	return logs
 }
 
 // logNames returns the logs of which a name could be a rotated part, such as app.log for app.log.1 or app-1.log.

@@ -18,6 +18,8 @@ func TestCopyTruncate(t *testing.T) {
 			"a.log+2\n", "a.log.1<", "=2", "a.log.1+1\n", "=", "a.log.1+2\n", "=", "a.log<3\n", "=3",
 			"a.log.1>a.log.2", "a.log.1<3\n", "=", "a.log<4\n", "=4",
 		},
+		"without a number":                     {"a.old<1\n2\n", "a.log<3\n", "=2 3"},
+		"slowly without a number":              {"archive<", "=", "archive+1\n", "=", "a.log<2\n", "=2"},
 		"with the number before the extension": {"a-1.log<1\n2\n", "a.log<3\n", "=2 3"},
 		"another log with the same start":      {"a-1.log<1\n2\n", "=1 2"},
 	} {

@@ -30,6 +30,8 @@ type scan struct {
 	offsetRecords []sdk.Record        // offsets that have changed
 
 	identities map[int64][]identity // of the files in the listed directories, by inode; filled on demand
+	// byHead holds the names of the followers by the size and the checksum of their heads. It is filled on demand.
+	byHead map[int64]map[uint32][]string
 }
 
 // scan assigns a follower to each file and fills the queue. It returns records that only store
@@ -48,16 +50,27 @@ func (s *source) scan() ([]sdk.Record, error) {
 		return nil, err
 	}
 	for _, name := range c.names {
+		if c.wasEmpty(name) && c.awaitsLog(name) {
+			s.files[name].close()
+			delete(s.files, name)
+			continue
+		}
 		if s.files[name] == nil && !slices.Contains(c.taken, name) && !c.awaitsLog(name) {
 			s.add(name).restart(name, c.listed[name])
 		}
-		if f := s.files[name]; c.followedAs(name) && f.position+f.headSize == 0 && c.listed[name].Size() > 0 {
-			c.identify(f)
+		if c.wasEmpty(name) {
+			c.identify(s.files[name])
 		}
 	}
 	c.enqueue()
 	c.reportUnfinished()
 	return c.offsetRecords, nil
+}
+
+// wasEmpty reports whether a followed file has bytes, of which its follower knows none.
+func (c *scan) wasEmpty(name string) bool {
+	f := c.files[name]
+	return c.followedAs(name) && f.position+f.headSize == 0 && c.listed[name].Size() > 0
 }
 
 // identify stores the checksum of a new file's start before the file is read. Without an offset, a
