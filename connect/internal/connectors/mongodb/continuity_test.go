@@ -119,6 +119,10 @@ func renames(d *database) {
 	}
 	d.expect(catchUp(b), "")
 	d.expectStatus(b)
+
+	rename("z", "c1") // while the task is stopped
+	d.expect(catchUp(b), "truncate r2")
+	d.expectStatus(b)
 }
 
 // filteredCopy expects no truncate before a copy that would not restore all documents.

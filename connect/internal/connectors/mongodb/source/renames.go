@@ -15,6 +15,39 @@ func (t *task) findRenames(ctx context.Context) (names map[string]bool, searched
 	if !t.hidesEvents || !t.copies || t.copiesOnly || searched == 0 {
 		return nil, lastWrite(t.at.token), nil
 	}
+	return t.renamesBetween(ctx, searched, end)
+}
+
+// awaitRenames hides from the ledger that a listed collection has replaced another one, if the stream has yet to
+// deliver the rename. That event causes a truncate and a copy, so a copy before it would be a second one.
+func (t *task) awaitRenames(ctx context.Context, listed []sighting) error {
+	if t.hidesEvents || t.copiesOnly || t.ledger == nil {
+		return nil
+	}
+	var ahead map[string]bool
+	for i, s := range listed {
+		old, _ := t.ledger.get(s.namespace)
+		if old.uuid == (digest{}) || old.uuid == s.uuid {
+			continue
+		}
+		if ahead == nil {
+			now, err := clusterTime(ctx, t.conn)
+			if err == nil {
+				ahead, _, err = t.renamesBetween(ctx, client.TokenTime(t.at.token), now)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if ahead[s.namespace] {
+			listed[i].uuid = old.uuid
+		}
+	}
+	return nil
+}
+
+// renamesBetween returns the new names after one time and up to another, and the time up to which it has searched.
+func (t *task) renamesBetween(ctx context.Context, searched, end int64) (names map[string]bool, _ int64, err error) {
 	names = map[string]bool{}
 	for before := int64(0); searched < end && searched > before; { // a rename or a drop can close a stream
 		before = searched

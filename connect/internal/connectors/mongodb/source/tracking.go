@@ -56,6 +56,10 @@ func (t *task) reconcile(ctx context.Context) error {
 		t.ReportProblem("ledger", fmt.Sprintf("the connector captures more than %d collections, so it does not copy those that are renamed or added to its filter", ledgerMax))
 		return nil
 	}
+	err = t.awaitRenames(ctx, listed)
+	if err != nil {
+		return fmt.Errorf("cannot search for renamed collections: %w", err)
+	}
 	before := t.ledger
 	next, changed := before.reconcile(t.scopeDigest(), digest(hash(t.nameStage)), listed, &t.at)
 	t.ledger, t.unsaved = next, t.unsaved || before == nil || before.text() != next.text()
