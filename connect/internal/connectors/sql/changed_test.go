@@ -112,6 +112,9 @@ func testAlteredSequence(t *testing.T, db *database) {
 	db.do(t, "UPDATE cached SET v = 9 WHERE id > 1; ALTER SEQUENCE cached_id_seq AS bigint CACHE 1")
 	db.do(t, "INSERT INTO cached (v) VALUES (4)")
 	expectRows("update and type", 1)
+	db.do(t, "UPDATE cached SET v = 8 WHERE id = 4")
+	db.do(t, "ALTER SEQUENCE cached_id_seq RESTART WITH 100")
+	expectRows("update and a higher start", 0)
 	db.do(t, "DELETE FROM cached; ALTER SEQUENCE cached_id_seq RESTART CACHE 2")
 	db.do(t, "INSERT INTO cached (v) SELECT generate_series(11, 20)")
 	owner.expectStop("the sequence of id was restarted", 1)
@@ -147,5 +150,21 @@ func testRepeatedHour(t *testing.T, db *database) {
 	defer s.Close()
 	if got := ids(s.Read(1)); got != "0 " {
 		t.Errorf("got the rows %s, want only the one before the repeated hour", got)
+	}
+}
+
+func testSQLiteSequence(t *testing.T, db *database) {
+	if db.name != "sqlite" {
+		return
+	}
+	db.do(t, "CREATE TABLE counted (id INTEGER PRIMARY KEY AUTOINCREMENT, v INTEGER)")
+	db.do(t, "INSERT INTO counted (v) VALUES (1), (2), (3)")
+	p := startPolling(t, db, "counted", "incrementing")
+	p.expectRows("start", 3)
+	db.do(t, "DELETE FROM counted; DELETE FROM sqlite_sequence WHERE name = 'counted'")
+	db.do(t, "INSERT INTO counted (v) VALUES (4), (5)")
+	_, err := conntest.Poll(p.Source)
+	if !strings.Contains(fmt.Sprint(err), "the sequence of id was restarted") {
+		t.Errorf("got %v", err)
 	}
 }

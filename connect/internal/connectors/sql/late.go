@@ -8,7 +8,7 @@ import (
 
 // A row can become visible after rows with later positions, because its transaction commits late.
 // The source finds such rows among the last windowRows positions that it read within windowAge. Each offset has
-// those positions (recent.go). Before them, the source only counts the rows, and fails if there are more (tally.go).
+// those positions (recent.go). Before them, the source keeps only hashes, and fails if a row appears (tally.go).
 const (
 	windowRows = 10_000
 	windowAge  = 10 * time.Minute
@@ -75,10 +75,24 @@ func (t *table) findLate(ctx context.Context) (map[position]bool, error) {
 	if len(t.window.seen) == 0 || t.at == nil {
 		return nil, nil
 	}
+	counts, late := map[position]int{}, map[position]bool{}
+	query := func(columns string) *statement { return t.query(columns, t.window.floor, t.at) }
+	err := t.eachPosition(ctx, query, func(at position) bool {
+		counts[at]++
+		if counts[at] > t.window.rows(at) {
+			late[at] = true
+		}
+		return len(late) < windowRows
+	})
+	return late, err
+}
+
+// eachPosition passes the position of each row of a query to visit, until that returns false.
+func (t *table) eachPosition(ctx context.Context, query func(string) *statement, visit func(position) bool) error {
 	if t.columns == nil { // the window is from an offset
 		err := t.run(ctx, t.query("*", t.at, t.at))
 		if t.closeRows(); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	var columns []column
@@ -88,23 +102,21 @@ func (t *table) findLate(ctx context.Context) (map[position]bool, error) {
 			columns, names = append(columns, c), append(names, c.name)
 		}
 	}
-	b := t.query(t.names(names), t.window.floor, t.at)
+	b := query(t.names(names))
 	rows, err := t.conn.QueryContext(ctx, b.String(), b.args...)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer rows.Close()
-	counts, late := map[position]int{}, map[position]bool{}
-	for len(late) < windowRows && rows.Next() {
+	for rows.Next() {
 		values, err := scan(rows, columns)
 		if err != nil && !isRowError(err) {
-			return nil, err
+			return err
 		}
-		if at, unreadable := t.positionOf(columns, values); err == nil && unreadable == nil {
-			if counts[at]++; counts[at] > t.window.rows(at) {
-				late[at] = true
-			}
+		at, unreadable := t.positionOf(columns, values)
+		if err == nil && unreadable == nil && !visit(at) {
+			break
 		}
 	}
-	return late, rows.Err()
+	return rows.Err()
 }

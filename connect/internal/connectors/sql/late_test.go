@@ -129,3 +129,34 @@ func testLongTransaction(t *testing.T, db *database) {
 		t.Errorf("got %s", got)
 	}
 }
+
+// testHiddenLateRow lets a row appear before the window while another one disappears, which leaves the count as it is.
+func testHiddenLateRow(t *testing.T, db *database) {
+	for i, mode := range []string{"incrementing", "timestamp"} {
+		table := fmt.Sprint("hidden", i)
+		db.do(t, "CREATE TABLE "+table+" (id INTEGER, at TIMESTAMP NULL)")
+		db.insertAt(t, table, 1, 3, 4)
+		now, connector := time.Now(), sqlconnect.Source()
+		open := connector.OpenSource
+		connector.OpenSource = func(ctx context.Context, task *sdk.Task) (sdk.SourceTask, error) {
+			task.Now = func() time.Time { return now }
+			return open(ctx, task)
+		}
+		s := sdktest.New(t, connector, db.polling(table, mode)).Open()
+		s.Read(3)
+		db.do(t, "DELETE FROM "+table+" WHERE id = 4")
+		for id := 5; id < 9; id++ {
+			now = now.Add(time.Hour)
+			db.insertAt(t, table, id)
+			s.Read(1)
+		}
+		db.do(t, "DELETE FROM "+table+" WHERE id = 1")
+		db.insertAt(t, table, 2)
+		now = now.Add(time.Hour)
+		_, err := s.Task.Poll(t.Context())
+		s.Close()
+		if !strings.Contains(fmt.Sprint(err), "1 rows have appeared") {
+			t.Errorf("%s: got %v", mode, err)
+		}
+	}
+}

@@ -222,7 +222,8 @@ func TestLossless(t *testing.T) {
 			{"widening", testWidening},
 			{"late after a restart", testLateAfterRestart}, {"very late", testVeryLate}, {"precision", testPrecision},
 			{"new column", testNewColumn}, {"restarted sequence", testRestartedSequence},
-			{"altered sequence", testAlteredSequence},
+			{"altered sequence", testAlteredSequence}, {"hidden late row", testHiddenLateRow},
+			{"SQLite sequence", testSQLiteSequence},
 			{"repeated hour", testRepeatedHour}, {"long transaction", testLongTransaction},
 			{"late rows", testLateRows}, {"missed rows", testMissedRows}, {"row security", testRowSecurity}, {"hostile", testHostile}, {"slow", testSlow},
 		} {

@@ -50,6 +50,8 @@ func (t *table) readSequence(ctx context.Context) (s sequence, err error) {
 		err = row.Scan(&s.File, &s.Next, &s.Options)
 	case t.dialect.name == "mysql":
 		err = t.conn.QueryRowContext(ctx, mysqlSequence, t.label, t.label, column).Scan(&s.File, &s.Next)
+	default:
+		s.Next, err = t.sqliteSequence(ctx, column)
 	}
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
@@ -62,11 +64,23 @@ func (t *table) readSequence(ctx context.Context) (s sequence, err error) {
 	return s, err
 }
 
-// noteSequence updates the evidence. PostgreSQL has no value for a sequence that is unused since its restart, so the
-// earlier value remains to be compared with the first one.
+// sqliteSequence returns the next ID of a column with AUTOINCREMENT, or 0. Other tables have no counter.
+func (t *table) sqliteSequence(ctx context.Context, column string) (next int64, err error) {
+	const isCounted = `SELECT 1 FROM sqlite_schema, pragma_table_info(?) c
+		WHERE tbl_name = 'sqlite_sequence' AND c.pk = 1 AND lower(c.name) = lower(?)`
+	counted, err := exists(ctx, t.conn, isCounted, t.label, column)
+	if counted {
+		const query = "SELECT min(seq, 9223372036854775806) + 1 FROM sqlite_sequence WHERE name = ?"
+		err = t.conn.QueryRowContext(ctx, query, t.label).Scan(&next)
+	}
+	return next, err
+}
+
+// noteSequence updates the evidence. PostgreSQL and SQLite have no value for a sequence that is unused since its
+// restart, so the earlier value remains to be compared with the first one.
 func (t *table) noteSequence(now sequence) {
 	old := &t.evidence.Sequence
-	if now.File != 0 && now.Next == 0 {
+	if (now.File != 0 || t.dialect.name == "sqlite") && now.Next == 0 {
 		now.Next = old.Next
 	}
 	t.unstored = t.unstored || (t.at != nil && *old != now)
@@ -90,16 +104,31 @@ func (t *table) checkRestart(ctx context.Context, now sequence) (bool, error) {
 	return found, err
 }
 
-// isOnlyAltered reports whether new options explain the new file of a sequence, and nothing shows that the counter went
-// back. One statement can also restart the sequence, so the newest witness must exist, and one must be unchanged.
+// isOnlyAltered reports whether the sequence has a new file, but nothing shows that the counter went back. New options
+// explain the file, and changed rows that are older than the file are updates. One statement can also restart the
+// sequence, so the newest witness must exist, and one must be unchanged.
 func (t *table) isOnlyAltered(ctx context.Context, now sequence) (bool, error) {
 	old, all := t.evidence.Sequence, t.evidence.Witnesses
-	if old.Options == "" || now.Options == old.Options || now.decreasedSince(old) || len(all) == 0 {
+	if old.Options == "" || now.decreasedSince(old) || len(all) == 0 {
 		return false, nil
 	}
+	newest := all[len(all)-1].ID
 	found, err := t.lookUp(ctx, all)
-	_, hasNewest := found[all[len(all)-1].ID]
-	return hasNewest && slices.ContainsFunc(all, func(w witness) bool { return found[w.ID] == w }), err
+	_, hasNewest := found[newest]
+	if !hasNewest || !slices.ContainsFunc(all, func(w witness) bool { return found[w.ID] == w }) {
+		return false, err
+	}
+	if now.Options != old.Options || err != nil {
+		return true, err
+	}
+	query := fmt.Sprintf(`SELECT 1 FROM %s WHERE %s = %d
+		AND age(xmin) > (SELECT age(xmin) FROM pg_class WHERE relfilenode = %d AND relkind = 'S' LIMIT 1)`,
+		t.from, t.identifier(t.Config.Text("incrementing.column.name")), newest, now.File)
+	isOlder, err := exists(ctx, t.conn, query)
+	if isUnsupported(err) { // a grant on columns does not include xmin
+		return false, nil
+	}
+	return isOlder, err
 }
 
 func (t *table) reusedIDs(after *position) error {

@@ -2,8 +2,10 @@ package sql
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +27,39 @@ type tally struct {
 	after   *position // nil is the start of the table
 	rows    int64
 	grownAt time.Time
+	// marks has a hash of each row's position, so that a deleted row does not hide a late one. Offsets have no room for
+	// them, so after a restart they are incomplete until the first check.
+	marks []uint32
+}
+
+func markOf(p position) uint32 {
+	var b [20]byte
+	binary.BigEndian.PutUint64(b[:], uint64(p.id))
+	binary.BigEndian.PutUint64(b[8:], uint64(p.time.Unix()))
+	binary.BigEndian.PutUint32(b[16:], uint32(p.time.Nanosecond()))
+	return crc32.ChecksumIEEE(b[:])
+}
+
+// renew replaces the rows with those that the range has now, and returns how many of them are new.
+func (t *tally) renew(marks []uint32) (appeared int64) {
+	slices.Sort(marks)
+	slices.Sort(t.marks)
+	known := t.marks
+	for _, mark := range marks {
+		for len(known) > 0 && known[0] < mark {
+			known = known[1:]
+		}
+		if len(known) > 0 && known[0] == mark {
+			known = known[1:]
+		} else {
+			appeared++
+		}
+	}
+	appeared -= t.rows - int64(len(t.marks)) // each row without a mark may be one of them
+	if appeared <= 0 {
+		t.rows, t.marks = int64(len(marks)), marks
+	}
+	return appeared
 }
 
 // count adds the positions that leave the window to the last tally.
@@ -36,11 +71,14 @@ func (w *window) count(expired []sighting, now time.Time) {
 	last.grownAt = now
 	for _, s := range expired {
 		last.rows += int64(s.rows)
+		for range s.rows {
+			last.marks = append(last.marks, markOf(s.position))
+		}
 	}
 }
 
-// checkTallies returns an error if a range has more rows than were read. The source cannot tell which of them are
-// new, so the user must choose between duplicates and a loss. Rows enter the result of a query all the time.
+// checkTallies returns an error if a range has rows that were not read. The source cannot always tell which
+// they are, so the user must choose between duplicates and a loss. Rows enter the result of a query all the time.
 func (t *table) checkTallies(ctx context.Context) error {
 	w, began := &t.window, t.Now()
 	if began.Before(t.talliesDue) || t.Config.Text("query") != "" {
@@ -51,19 +89,27 @@ func (t *table) checkTallies(ctx context.Context) error {
 		if i+1 < len(w.older) {
 			end = w.older[i+1].after
 		}
-		var rows int64
-		b := &statement{dialect: t.dialect}
-		where := t.between(b, old.after, end)
-		b.WriteString("SELECT COUNT(*) FROM " + t.from + " WHERE " + strings.Join(where, " AND "))
-		if err := t.conn.QueryRowContext(ctx, b.String(), b.args...).Scan(&rows); err != nil {
+		marks := make([]uint32, 0, len(old.marks))
+		query := func(columns string) *statement { // t.query would hide rows while the clock repeats an hour
+			b := &statement{dialect: t.dialect}
+			where := t.between(b, old.after, end)
+			b.WriteString("SELECT " + columns + " FROM " + t.from + " WHERE " + strings.Join(where, " AND "))
+			return b
+		}
+		err := t.eachPosition(ctx, query, func(at position) bool {
+			marks = append(marks, markOf(at))
+			return int64(len(marks)) < old.rows+tallyRows
+		})
+		if err != nil {
 			return err
 		}
-		if rows > old.rows {
-			return t.missed(rows-old.rows, old.after)
+		appeared := old.renew(marks)
+		if appeared > 0 {
+			return t.missed(appeared, old.after)
 		}
-		old.rows = rows // so that deleted and updated rows do not hide later ones
 	}
-	w.older = slices.DeleteFunc(w.older, func(old tally) bool { return began.Sub(old.grownAt) > tallyAge })
+	settled := t.writers.settled
+	w.older = slices.DeleteFunc(w.older, func(old tally) bool { return settled.Sub(old.grownAt) > tallyAge })
 	t.talliesDue = t.Now().Add(max(t.Config.Millis("table.poll.interval.ms"), tallyFactor*t.Now().Sub(began)))
 	return nil
 }
