@@ -157,6 +157,9 @@ type Task struct {
 	Offsets func() []Offset
 	// HasRun reports whether the connector has used a topic. Only a distributed worker knows that. It may be nil.
 	HasRun func() bool
+	// UsedTopics returns the topics that a source has written, even before a reset of its offsets. It omits them if a
+	// transform may have chosen their names. Only a distributed worker knows them. It may be nil.
+	UsedTopics func() []string
 	// EarlierRecords reports who has written the records of the topic that a source's record would reach after the
 	// transforms. Call it only from Poll. It may be nil.
 	EarlierRecords func(ctx context.Context, topic string) (Writer, error)

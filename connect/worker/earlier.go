@@ -57,6 +57,17 @@ func (s *sourceRun) hasHadRecords(ctx context.Context, topic string) (found bool
 	return found, nil
 }
 
+// unroutedTopics implements sdk.Task.UsedTopics.
+func (s *sourceRun) unroutedTopics() []string {
+	mayRoute := func(name string) bool {
+		return !strings.Contains(s.plan.raw["transforms."+name+".type"], "ExtractNew")
+	}
+	if s.UsedTopics == nil || slices.ContainsFunc(s.plan.Common.List("transforms"), mayRoute) {
+		return nil
+	}
+	return s.UsedTopics(s.id.Connector)
+}
+
 func (s *sourceRun) hasUsed(connector, topic string) bool {
 	return s.UsedTopics != nil && slices.Contains(s.UsedTopics(connector), topic)
 }

@@ -81,7 +81,7 @@ func (r *run) source(ctx context.Context, t *task) (err error) {
 		level, err := clusterlevel.Read(ctx, s.client)
 		return !level.Allows(clusterlevel.Version06), err
 	}
-	t.given.EarlierRecords = s.earlierRecords
+	t.given.EarlierRecords, t.given.UsedTopics = s.earlierRecords, s.unroutedTopics
 	done := t.calling("starting")
 	s.from, err = t.plan.Connector.OpenSource(ctx, t.given)
 	done()

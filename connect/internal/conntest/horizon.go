@@ -53,3 +53,14 @@ func EarlierRecords(delivered *[]sdk.Record) func(context.Context, string) (sdk.
 		return sdk.NoWriter, nil
 	}
 }
+
+// UsedTopics returns a Task.UsedTopics for a cluster that has the delivered records.
+func UsedTopics(delivered *[]sdk.Record) func() []string {
+	return func() (topics []string) {
+		for _, r := range *delivered {
+			topics = append(topics, r.Topic)
+		}
+		slices.Sort(topics)
+		return slices.Compact(topics)
+	}
+}

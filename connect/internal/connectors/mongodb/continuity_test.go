@@ -92,6 +92,18 @@ func resetOffsets(d *database) {
 		clear(b.Offsets)
 		d.expect(catchUp(b), want[1])
 	}
+
+	d = d.in("removed")
+	d.insert("c", "{_id: 1}")
+	b := d.debezium()
+	delivered, open := catchUp(b), b.Connector.OpenSource
+	b.Connector.OpenSource = func(ctx context.Context, task *sdk.Task) (sdk.SourceTask, error) {
+		task.EarlierRecords, task.UsedTopics = conntest.EarlierRecords(&delivered), conntest.UsedTopics(&delivered)
+		return open(ctx, task)
+	}
+	d.run(`{drop: "c"}`)
+	clear(b.Offsets)
+	d.expect(catchUp(b), "truncate")
 }
 
 func renames(d *database) {

@@ -162,7 +162,7 @@ func (d *database) prepare(more ...string) *capture {
 	c, connector := &capture{}, Source()
 	connector.OpenSource = func(ctx context.Context, t *sdk.Task) (sdk.SourceTask, error) {
 		t.Logger = slog.New(slog.NewTextHandler(&c.log, nil))
-		t.EarlierRecords = conntest.EarlierRecords(&c.records)
+		t.EarlierRecords, t.UsedTopics = conntest.EarlierRecords(&c.records), conntest.UsedTopics(&c.records)
 		return openSource(ctx, t)
 	}
 	c.Source = &sdktest.Source{Bench: sdktest.New(d.T, connector, d.config(more...))}

@@ -73,7 +73,20 @@ func (p *snapshot) replace() (out []sdk.Record, err error) {
 			return nil, err
 		}
 	}
-	return out, nil
+	if p.resumed != nil {
+		return out, nil
+	}
+	present := map[string]bool{}
+	for _, o := range p.catalog {
+		present[p.topic(o.name)] = true
+	}
+	return debezium.AppendRemoved(p.life, p.Task, out, present, func(database, table string) ([]sdk.Record, error) {
+		name := p.server.name(database, table)
+		if !p.filter.captures(name) || !isMissing(p.probe(name)) {
+			return nil, nil
+		}
+		return []sdk.Record{p.ownTruncate(p.newRelation(name, &ddl.Table{}))}, nil
+	})
 }
 
 // appendReplacement appends a truncate event if the topic of a table has records.

@@ -18,6 +18,12 @@ func testResetOffsets(d *database) {
 	clear(c.Offsets)
 	c.restart()
 	c.expect(`t r {"id":2}`)
+	delete(c.Config, "skipped.operations")
+	c.stop()
+	d.exec("DROP TABLE t")
+	clear(c.Offsets)
+	c.restart()
+	c.expect("t t null")
 }
 
 // verifyInserts is like verify for a table with one column and no key, from which no row is deleted.

@@ -16,7 +16,7 @@ import (
 func (s *source) statement(q query) error {
 	steps := ddl.Parse(q.text, q.session)
 	if !slices.ContainsFunc(steps, func(step ddl.Step) bool { return step.Op == ddl.Write }) {
-		s.reaches = nil // the statement may define a trigger, a view or a routine
+		s.harmless = nil // the statement may define a trigger, a view or a routine
 	}
 	before, existed := map[ddl.Name]*ddl.Table{}, map[ddl.Name]bool{}
 	for i := range steps {
@@ -29,7 +29,8 @@ func (s *source) statement(q query) error {
 			if s.filter.captures(step.Name) && existed[step.Name] && !s.log.transaction.ignored {
 				return s.reject(s.topic(step.Name), fmt.Errorf("a change to %s was logged as a statement and not as rows: set binlog_format=ROW for all sessions, skip the statement with errors.tolerance=all, and take an incremental snapshot of the table", step.Name))
 			}
-			if err := s.indirectWrite(step.Name); err != nil {
+			err := s.indirectWrite(step.Name, q.text)
+			if err != nil {
 				return err
 			}
 			continue
@@ -186,12 +187,24 @@ func (s *source) leaveName(step *ddl.Step, later []ddl.Step) {
 		return
 	}
 	swapped := slices.ContainsFunc(later, func(next ddl.Step) bool { return next.Name == name })
-	byTool := toolTable.MatchString(step.Name.Table) // gh-ost can swap with two statements
+	byTool := toolTable.MatchString(step.Name.Table) && s.hasSuccessor(name) // gh-ost can swap with two statements
 	if swapped || byTool || t == nil || !s.coverage.Reloads(name.String()) {
 		s.coverage.Leave(name.String())
 	} else if step.Name != name {
 		s.truncate(name)
 	}
+}
+
+// hasSuccessor reports whether an online schema change has prepared a table to take a name.
+func (s *source) hasSuccessor(name ddl.Name) bool {
+	return slices.ContainsFunc(s.existing(ddl.Name{Database: name.Database}), func(other ddl.Name) bool {
+		return isSuccessor(other, name)
+	})
+}
+
+func isSuccessor(table, of ddl.Name) bool {
+	parts := toolTable.FindStringSubmatch(table.Table)
+	return parts != nil && strings.TrimLeft(of.Table, "_") == parts[1] && (parts[2] == "gho" || parts[2] == "new")
 }
 
 // rename moves a definition. replaced is the definition that the new name had before the statement, or
@@ -204,10 +217,9 @@ func (s *source) rename(step *ddl.Step, replaced *ddl.Table) {
 	if s.tracks(name) {
 		s.record(name, t, false)
 	}
-	copied := toolTable.FindStringSubmatch(step.From.Table)
 	switch {
 	case !s.filter.captures(name), toolTable.MatchString(name.Table) && s.filter.captures(step.From):
-	case copied != nil && strings.TrimLeft(name.Table, "_") == copied[1] && (copied[2] == "gho" || copied[2] == "new") && s.coverage.Rejoin(name.String()):
+	case isSuccessor(step.From, name) && s.coverage.Rejoin(name.String()):
 		s.Logger.Info("an online schema change has replaced a table", "table", name.String())
 		if replaced != nil && t != nil {
 			s.checkAltered(name, &ddl.Step{}, replaced, t)

@@ -41,7 +41,7 @@ type source struct {
 	coverage     *debezium.Coverage
 	surveyed     surveyState
 	cascades     cascades
-	reaches      map[ddl.Name][]string // caches reachedFrom
+	harmless     map[ddl.Name][][]string // caches harmlessQuery
 	signalTopic  *debezium.SignalTopic
 
 	lastOffset, lastHeartbeat, lastMeasured time.Time

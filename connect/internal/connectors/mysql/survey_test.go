@@ -44,6 +44,8 @@ func TestUnloggedValues(t *testing.T) {
 			d.exec("CREATE TABLE t (id int PRIMARY KEY, v decimal(5,2), at datetime(3))", "INSERT INTO t VALUES (1, 1.26, '1970-01-01 00:00:01.100')")
 			testAlteredValues(d)
 			testIndirectWrites(d)
+			testHiddenTriggers(d)
+			testToolNames(d)
 		})
 	}
 }
@@ -75,9 +77,13 @@ func testIndirectWrites(d *database) {
 		"CREATE PROCEDURE tools.p() UPDATE shop.t SET n = n + 1",
 		"CREATE TRIGGER tools.tr AFTER INSERT ON tools.u FOR EACH ROW CALL p()",
 		"CREATE TRIGGER tools.harmless BEFORE INSERT ON tools.heartbeat FOR EACH ROW SET @workshop.n = 1")
+	d.exec("CREATE TABLE tools.far (id int)",
+		"CREATE TRIGGER tools.further AFTER INSERT ON tools.far FOR EACH ROW INSERT INTO tools.u SET id = 1")
 	for statement, object := range map[string]string{
 		"UPDATE v SET n = n + 1": "shop.v", "INSERT INTO u VALUES (1)": "shop.u", "DO f()": "shop.f",
 		"UPDATE tools.v SET n = n + 1": "tools.v", "INSERT INTO tools.u VALUES (1)": "tools.u",
+		"INSERT INTO tools.far VALUES (1)":                 "tools.far",
+		"INSERT INTO tools.heartbeat VALUES (shop.`f` ())": "tools.heartbeat",
 	} {
 		c := d.start("table.include.list=shop.t")
 		d.exec("SET binlog_format = STATEMENT", "INSERT INTO tools.heartbeat VALUES (1)", "REPLACE INTO tools.heartbeat (id) SELECT COUNT(*) FROM t",
@@ -92,4 +98,29 @@ func testIndirectWrites(d *database) {
 	c := d.start("table.include.list=shop.t")
 	d.exec("USE tools", "SET binlog_format = STATEMENT", "DELETE FROM x USING shop.t AS x", "SET binlog_format = ROW", "USE shop")
 	wantText(d.T, fmt.Sprint(c.tryDrain()), "a change to shop.t was logged as a statement")
+}
+
+// testHiddenTriggers has a user who sees the triggers of only one table.
+func testHiddenTriggers(d *database) {
+	d.exec("CREATE USER reader IDENTIFIED BY 'secret'", "GRANT TRIGGER ON tools.heartbeat TO reader",
+		"GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO reader")
+	c := d.start("table.include.list=shop.t", "database.user=reader")
+	defer c.stop()
+	d.exec("SET binlog_format = STATEMENT", "INSERT INTO tools.heartbeat VALUES (1)")
+	c.expect()
+	c.expectHealthy()
+	d.exec("INSERT INTO tools.u VALUES (1)", "SET binlog_format = ROW")
+	c.expectStop("gap 1: a session without binlog_format=ROW has used tools.u")
+}
+
+// testToolNames renames a table to the name that gh-ost uses, with and without a successor.
+func testToolNames(d *database) {
+	d.exec("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")
+	c := d.start("table.include.list=shop.a")
+	defer c.stop()
+	d.exec("CREATE TABLE _a_gho LIKE a", "INSERT INTO _a_gho SELECT * FROM a")
+	d.exec("RENAME TABLE a TO _a_del", "RENAME TABLE _a_gho TO a")
+	c.expect()
+	d.exec("RENAME TABLE a TO _a_old")
+	c.expect("a t null")
 }

@@ -127,7 +127,7 @@ func (d *database) start(more ...string) *capture {
 	open := connector.OpenSource
 	connector.OpenSource = func(ctx context.Context, t *sdk.Task) (sdk.SourceTask, error) {
 		t.Logger = slog.New(slog.NewTextHandler(&c.warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
-		t.EarlierRecords = conntest.EarlierRecords(&c.records)
+		t.EarlierRecords, t.UsedTopics = conntest.EarlierRecords(&c.records), conntest.UsedTopics(&c.records)
 		return open(ctx, t)
 	}
 	b := sdktest.New(d.t, connector, config(d.server, append([]string{"poll.interval.ms", "2", "snapshot.fetch.size", "2", "incremental.snapshot.chunk.size", "2"}, more...)...))

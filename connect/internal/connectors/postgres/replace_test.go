@@ -15,7 +15,7 @@ func TestEarlierRows(t *testing.T) {
 	eachVersion(t, func(t *testing.T, server *sdktest.Server) {
 		for name, test := range map[string]func(*database){
 			"reset": testResetOffsets, "killed": testKilledKeyless, "included": testIncludedKeyless,
-			"partitions": testKeylessPartitions, "removed": testRemovedTable,
+			"partitions": testKeylessPartitions, "removed": testRemovedTable, "reset and removed": testResetRemoved,
 		} {
 			t.Run(name, func(t *testing.T) { test(emptyDatabase(t, server)) })
 		}
@@ -116,6 +116,20 @@ func testRemovedTable(d *database) {
 		c.restart()
 		c.store(c.poll())
 	}
+	c.drain()
+	c.verify(d, "shop.public.t", "SELECT WHERE false")
+	c.verify(d, "shop.public.a", "TABLE a")
+}
+
+func testResetRemoved(d *database) {
+	d.exec(plain + fill + "; CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1)")
+	c := d.start("snapshot.mode", "initial_only")
+	c.drain()
+	c.stop()
+	d.exec("ALTER TABLE t RENAME TO away")
+	clear(c.Offsets)
+	c.Config["table.exclude.list"] = "public.a"
+	c.restart()
 	c.drain()
 	c.verify(d, "shop.public.t", "SELECT WHERE false")
 	c.verify(d, "shop.public.a", "TABLE a")

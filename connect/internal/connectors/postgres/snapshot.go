@@ -74,7 +74,23 @@ func (p *snapshot) replace(ctx context.Context) (out []sdk.Record, err error) {
 			return nil, err
 		}
 	}
-	return out, nil
+	if resumes {
+		return out, nil
+	}
+	present := map[string]bool{}
+	for _, t := range p.layout.tables {
+		present[debezium.Topic(p.Config, t.Space, t.Name)] = true
+	}
+	return debezium.AppendRemoved(ctx, p.Task, out, present, func(space, name string) ([]sdk.Record, error) {
+		if !p.filter.table(space, name) {
+			return nil, nil
+		}
+		relation, err := p.newRelation(ctx, 0, space, name, nil, nil)
+		if err != nil {
+			return nil, err
+		}
+		return []sdk.Record{p.ownTruncate(relation)}, nil
+	})
 }
 
 // truncateOf returns the truncate event for a table, or nothing if the table has been dropped.

@@ -95,6 +95,14 @@ func (t *task) replaceEarlier(ctx context.Context) (out []sdk.Record, err error)
 			return nil, err
 		}
 	}
-	t.fresh = false
-	return out, nil
+	present := map[string]bool{}
+	for _, name := range names {
+		present[t.topicOf(name)] = true
+	}
+	out, err = debezium.AppendRemoved(ctx, t.Task, out, present, func(database, name string) ([]sdk.Record, error) {
+		events, _, err := t.appendTruncate(ctx, nil, database+"."+name, t.at.token)
+		return events, err
+	})
+	t.fresh = err != nil
+	return out, err
 }
