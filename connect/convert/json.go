@@ -5,11 +5,9 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strconv"
-	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect/avro"
 	"github.com/moldau/moldau/connect/sdk"
@@ -30,6 +28,10 @@ type jsonConverter struct {
 	written map[*sdk.Schema][]byte
 	read    map[string]*sdk.Schema
 	size    int // size of the last written value, an estimate for the next
+
+	// The last schema that was read, and the bytes before the payload in an envelope that has it.
+	last   *sdk.Schema
+	prefix []byte
 }
 
 func openJSON(c *sdk.Config, o Options) (Converter, error) {
@@ -91,6 +93,13 @@ func (j *jsonConverter) Read(_ context.Context, _ string, b []byte) (sdk.Data, e
 	if len(b) == 0 {
 		return sdk.Data{}, nil
 	}
+	rest, repeats := bytes.CutPrefix(b, j.prefix)
+	if repeats && j.last != nil && bytes.HasSuffix(rest, []byte("}")) { // the schema is most of a record
+		data, err := j.parser.parse(j.last, rest[:len(rest)-1])
+		if err == nil { // otherwise the envelope may have further members
+			return data, nil
+		}
+	}
 	payload, s := json.RawMessage(b), j.fixed
 	if j.schemas && s == nil {
 		var envelope map[string]json.RawMessage
@@ -109,6 +118,7 @@ func (j *jsonConverter) Read(_ context.Context, _ string, b []byte) (sdk.Data, e
 				}
 				j.read[string(text)] = s
 			}
+			j.last, j.prefix = s, fmt.Appendf(j.prefix[:0], `{"schema":%s,"payload":`, []byte(text))
 		}
 	}
 	data, err := j.parser.parse(s, payload)
@@ -131,25 +141,17 @@ type jsonParser struct {
 
 // parse is like parseWith.
 func (p jsonParser) parse(s *sdk.Schema, payload []byte) (sdk.Data, error) {
-	var value any
-	if s != nil && isUnicode(payload) {
-		d := json.NewDecoder(bytes.NewReader(payload))
-		d.UseNumber() // a float64 cannot hold every decimal
-		if d.Decode(&value) == nil && len(bytes.TrimSpace(payload[d.InputOffset():])) == 0 {
-			value, err := p.shape(s, value)
-			return sdk.Data{Schema: s, Value: value}, err
-		}
+	if s == nil {
+		value, err := sdk.ParseJSON(payload)
+		return sdk.Data{Value: value}, err
 	}
-	value, err := sdk.ParseJSON(payload) // it also describes syntax errors
-	return sdk.Data{Value: value}, err
-}
-
-// isUnicode reports whether the strings of a JSON text are valid. encoding/json replaces other characters.
-func isUnicode(text []byte) bool {
-	if bytes.Contains(text, []byte(`\u`)) { // an escape may be half of a surrogate pair
-		return jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true))
+	asText := func(number string) any { return json.Number(number) } // a float64 cannot hold every decimal
+	value, err := sdk.ParseJSONWith(payload, asText)
+	if err != nil {
+		return sdk.Data{}, err
 	}
-	return utf8.Valid(text)
+	value, err = p.shape(s, value)
+	return sdk.Data{Schema: s, Value: value}, err
 }
 
 // shape converts a plain JSON value to the Go types of a schema.

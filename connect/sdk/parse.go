@@ -16,9 +16,12 @@ import (
 
 // ParseJSON parses a schemaless JSON value. Integers become int64, or Decimal if they overflow
 // int64. Other numbers become float64, or Decimal if a float64 would change their digits.
-func ParseJSON(b []byte) (any, error) {
+func ParseJSON(b []byte) (any, error) { return ParseJSONWith(b, parseNumber) }
+
+// ParseJSONWith is like ParseJSON, but number converts the text of each number.
+func ParseJSONWith(b []byte, number func(string) any) (any, error) {
 	d := jsontext.NewDecoder(bytes.NewBuffer(b), jsontext.AllowDuplicateNames(true))
-	value, err := readJSON(d)
+	value, err := readJSON(d, number)
 	if err != nil {
 		// The messages of encoding/json are shorter, and do not change between builds.
 		plain := json.NewDecoder(bytes.NewReader(b)).Decode(new(json.RawMessage))
@@ -31,27 +34,27 @@ func ParseJSON(b []byte) (any, error) {
 }
 
 // readJSON reads the next value. The decoder limits the depth.
-func readJSON(d *jsontext.Decoder) (any, error) {
+func readJSON(d *jsontext.Decoder, number func(string) any) (any, error) {
 	token, err := d.ReadToken()
 	if err != nil {
 		return nil, err
 	}
 	switch token.Kind() {
 	case '{':
-		return readMembers(d)
+		return readMembers(d, number)
 	case '[':
-		return readElements(d)
+		return readElements(d, number)
 	case '"':
 		return token.String(), nil
 	case '0':
-		return parseNumber(token.String()), nil
+		return number(token.String()), nil
 	case 't', 'f':
 		return token.Bool(), nil
 	}
 	return nil, nil
 }
 
-func readMembers(d *jsontext.Decoder) (any, error) {
+func readMembers(d *jsontext.Decoder, number func(string) any) (any, error) {
 	members := map[string]any{}
 	for {
 		token, err := d.ReadToken()
@@ -59,17 +62,17 @@ func readMembers(d *jsontext.Decoder) (any, error) {
 			return members, err
 		}
 		name := token.String()
-		members[name], err = readJSON(d)
+		members[name], err = readJSON(d, number)
 		if err != nil {
 			return nil, err
 		}
 	}
 }
 
-func readElements(d *jsontext.Decoder) (any, error) {
+func readElements(d *jsontext.Decoder, number func(string) any) (any, error) {
 	elements := []any{}
 	for d.PeekKind() != ']' {
-		element, err := readJSON(d)
+		element, err := readJSON(d, number)
 		if err != nil {
 			return nil, err
 		}

@@ -361,6 +361,7 @@ func (s *sourceRun) record(ctx context.Context, r *sdk.Record) (*kgo.Record, err
 	if err != nil {
 		return nil, fmt.Errorf("record value: %w", err)
 	}
+	out.Headers = slices.Grow(out.Headers, len(r.Headers))
 	for _, h := range r.Headers {
 		value, err := s.header.Write(ctx, r.Topic, h.Data)
 		if err != nil {

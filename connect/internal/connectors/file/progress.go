@@ -62,7 +62,10 @@ func progressOf(offset map[string]any) progress {
 }
 
 func (p *progress) offset() map[string]any {
-	o := map[string]any{"position": p.position, "head": int64(p.head), "headSize": p.headSize, "size": p.version.size, "modified": p.version.modifiedMicros}
+	const fieldsMax = 12 // each line has an offset, so the map must not grow
+	o := make(map[string]any, fieldsMax)
+	o["position"], o["head"], o["headSize"] = p.position, int64(p.head), p.headSize
+	o["size"], o["modified"] = p.version.size, p.version.modifiedMicros
 	if p.summed {
 		o["sum"], o["summed"] = int64(p.sum), p.position
 	}
