@@ -60,4 +60,6 @@ func TestPipelineHidesRename(t *testing.T) {
 	b.Config["cursor.pipeline"] = `[{$match: {operationType: {$ne: "update"}}}]` // passes renames
 	d.in("admin").run(`{renameCollection: "reports.c", to: "reports.later"}`)
 	d.expect(catchUp(b), "truncate r1 r4")
+	d.in("admin").run(`{renameCollection: "reports.later", to: "reports.out", dropTarget: true}`)
+	d.expect(catchUp(b), "truncate truncate r1 r4")
 }

@@ -19,9 +19,10 @@ func (t *task) findRenames(ctx context.Context) (names map[string]bool, searched
 }
 
 // awaitRenames hides from the ledger that a listed collection has replaced another one, if the stream has yet to
-// deliver the rename. That event causes a truncate and a copy, so a copy before it would be a second one.
+// deliver the rename. That event causes a truncate and a copy, so a copy before it would be a second one. If the
+// pipeline removes the event, a later listing finds the collection.
 func (t *task) awaitRenames(ctx context.Context, listed []sighting) error {
-	if t.hidesEvents || t.copiesOnly || t.ledger == nil {
+	if t.copiesOnly || t.ledger == nil {
 		return nil
 	}
 	var ahead map[string]bool
