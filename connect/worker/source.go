@@ -81,7 +81,7 @@ func (r *run) source(ctx context.Context, t *task) (err error) {
 		level, err := clusterlevel.Read(ctx, s.client)
 		return !level.Allows(clusterlevel.Version06), err
 	}
-	t.given.EarlierRecords = s.earlierRecords
+	t.given.EarlierRecords, t.given.UsedTopics = s.earlierRecords, s.unroutedTopics
 	done := t.calling("starting")
 	s.from, err = t.plan.Connector.OpenSource(ctx, t.given)
 	done()
@@ -361,6 +361,7 @@ func (s *sourceRun) record(ctx context.Context, r *sdk.Record) (*kgo.Record, err
 	if err != nil {
 		return nil, fmt.Errorf("record value: %w", err)
 	}
+	out.Headers = slices.Grow(out.Headers, len(r.Headers))
 	for _, h := range r.Headers {
 		value, err := s.header.Write(ctx, r.Topic, h.Data)
 		if err != nil {
