@@ -38,7 +38,7 @@ type Process struct {
 	Stdout io.Writer
 	// OpenAudit opens the service's own audit log.
 	OpenAudit func(path string, logger *slog.Logger) (record func(audit.Entry), stop func(), err error)
-	// Exit ends the process if a shutdown takes too long.
+	// Exit ends the process if a shutdown takes too long, or if the parent node has crashed.
 	Exit func(status int)
 	// Unlisted disables the health reports to the brokers.
 	Unlisted bool
@@ -88,11 +88,13 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 		if err := limitMemory(p.Getenv(memoryVariable)); err != nil {
 			logger.Warn("cannot set the memory limit", "error", err)
 		}
-		var parentExited context.CancelFunc
-		ctx, parentExited = context.WithCancel(ctx)
+		var shutDown context.CancelFunc
+		ctx, shutDown = context.WithCancel(ctx)
 		go func() {
-			p.siblings.follow(bufio.NewReader(p.Stdin)) // returns when the parent exits, even if it is killed
-			parentExited()
+			p.siblings.follow(bufio.NewReader(p.Stdin), shutDown)
+			// The node has crashed. A shutdown would wait for its broker, and would keep the port and the state that
+			// the service of the restarted node needs. Every service recovers from a crash.
+			p.Exit(1)
 		}()
 	}
 	context.AfterFunc(ctx, func() { logger.Info("stopping"); stop() }) // after stop, a second signal kills the process

@@ -9,7 +9,7 @@ import (
 )
 
 // shutdownTimeout returns how long the shutdown of this process may take. A child gets no more time
-// than its node would give it, because it holds the port that the node's next child needs.
+// than its node would give it, so that it can log the cause.
 func (p *Process) shutdownTimeout(settings *service.Settings) time.Duration {
 	if p.IsChild() {
 		return min(settings.StopTimeout(), stopTimeout)

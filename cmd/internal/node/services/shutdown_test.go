@@ -30,13 +30,16 @@ func childEnvironment(name string) string {
 	return map[string]string{childVariable: "1", memoryVariable: "0"}[name]
 }
 
-func TestHangingServiceExitsAfterItsNode(t *testing.T) {
+func TestHangingServiceExitsAfterItsTimeout(t *testing.T) {
 	errKilled := errors.New("killed")
-	statuses := make(chan int, 1)
+	statuses := make(chan int, 2)
 	var status int
 	node, nodeAlive := io.Pipe()
+	defer nodeAlive.Close()
 	def := &service.Definition{Name: "hanging", Run: func(context.Context, *service.Host) error {
-		_ = nodeAlive.Close() // never fails
+		stopped := &Supervisor{stopping: make(chan struct{})}
+		close(stopped.stopping)
+		stopped.inform(&child{}, nodeAlive, nil, nil)
 		status = <-statuses
 		return errKilled
 	}}
@@ -48,6 +51,30 @@ func TestHangingServiceExitsAfterItsNode(t *testing.T) {
 	err := p.Run(def, loadSettings(t, def, "moldau.stop.timeout.ms=1", "moldau.http.stop.ms=1"), nil)
 	if !errors.Is(err, errKilled) || status != 1 || !strings.Contains(log.String(), "did not stop in time") {
 		t.Errorf("got %v, status %d and this log:\n%s", err, status, &log)
+	}
+}
+
+// A shutdown would wait for the node's broker, and keep the port and the state from the node's next child.
+func TestServiceOfCrashedNodeExitsWithoutShutdown(t *testing.T) {
+	errKilled := errors.New("killed")
+	exited := make(chan struct{})
+	node, nodeAlive := io.Pipe()
+	def := &service.Definition{Name: "orphan", Run: func(ctx context.Context, _ *service.Host) error {
+		_ = nodeAlive.Close() // never fails
+		select {
+		case <-ctx.Done():
+			return errors.New("the service was asked to shut down")
+		case <-exited:
+			return errKilled
+		}
+	}}
+	p := &Process{
+		Stdin: node, Stdout: io.Discard, Stderr: io.Discard, Getenv: childEnvironment, Unlisted: true,
+		Exit: func(int) { close(exited) },
+	}
+	err := p.Run(def, loadSettings(t, def), nil)
+	if !errors.Is(err, errKilled) {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -15,6 +15,9 @@ import (
 // URL, because another program could take over its port.
 const siblingPrefix = "moldau.sibling."
 
+// stopProperty asks a child to shut down. A signal would kill a child that has already received one from systemd.
+const stopProperty = "moldau.child.stop"
+
 // siblings holds the URLs that a child process has received.
 type siblings struct{ urls sync.Map }
 
@@ -29,14 +32,16 @@ func (s *siblings) take(given []properties.Property) []properties.Property {
 	})
 }
 
-// follow stores the parent's updates until the parent closes the pipe.
-func (s *siblings) follow(in *bufio.Reader) {
+// follow stores the parent's updates until the parent exits. It calls stop if the parent asks for a shutdown.
+func (s *siblings) follow(in *bufio.Reader, stop func()) {
 	for {
 		given, err := receiveProperties(in)
 		if err != nil {
 			return
 		}
-		s.take(given)
+		if lastValue(s.take(given), stopProperty) != "" {
+			stop()
+		}
 	}
 }
 
@@ -69,12 +74,15 @@ func (c *Supervisor) setURL(one *child, url string) {
 	}
 }
 
-// inform sends a child its properties, and then each change of the URLs until exited is closed. A
-// write fails only if the child has exited.
+// inform sends a child its properties, and then each change of the URLs until exited is closed or the
+// supervisor stops. A write fails only if the child has exited.
 func (c *Supervisor) inform(one *child, stdin io.Writer, given []properties.Property, exited <-chan struct{}) {
 	for ; sendProperties(stdin, append(given, c.addresses()...)) == nil; given = nil {
 		select {
 		case <-one.moved:
+		case <-c.stopping:
+			_ = sendProperties(stdin, []properties.Property{{Name: stopProperty, Value: "true"}})
+			return
 		case <-exited:
 			return
 		}

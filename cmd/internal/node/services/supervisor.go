@@ -286,9 +286,8 @@ func (c *Supervisor) run(one *child, node *Login) error {
 			err = errors.New("exited unexpectedly with status 0")
 		}
 		return err
-	case <-c.stopping:
+	case <-c.stopping: // inform tells the child
 	}
-	_ = stdin.Close() // signals the child to exit, if it has not already
 	select {
 	case err = <-ended:
 	case <-time.After(stopTimeout):
