@@ -117,10 +117,12 @@ func TestTableWithoutEnvelopeThatMissedDeletionsStops(t *testing.T) {
 			s = c.start()
 			s.awaitResponse("EXPLAIN "+totalsID+";", missedRows)
 			s.awaitResponse("EXPLAIN "+totalsID+";", "more than 0 ms to catch up, raise delete.retention.ms")
-			s.run("PAUSE " + totalsID + ";") // the next setting would let it continue
-			retention := []kadm.AlterConfig{{Name: "delete.retention.ms", Value: new("30000")}}
+			must(t, s.Stop())
+			retention := []kadm.AlterConfig{{Name: "delete.retention.ms", Value: new("3600000")}}
 			_, err := kadm.NewClient(c.Client).AlterTopicConfigs(t.Context(), retention, "orders")
 			must(t, err)
+			s = c.start()
+			s.awaitResponse("EXPLAIN "+totalsID+";", "more than 3600000 ms to catch up")
 			s.awaitRows(s.applyReplacement(totalsID, "To compute the results from the current rows"), `["a",2]`)
 		})
 	}

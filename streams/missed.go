@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/client/kafkaclient/gap"
 	"github.com/moldau/moldau/internal/protocol/capture"
+	"github.com/moldau/moldau/streams/internal/engine"
 )
 
 // compactionAge is how long a session uses the configuration of an input topic.
@@ -63,7 +64,29 @@ func (s *session) missed(topic string, partition int32, g Gap, startedMs int64) 
 	return nil
 }
 
+// commitStopAtGap commits if tasks have stopped at gaps, and none has failed otherwise. Without that commit, a longer
+// delete.retention.ms would let the next start pass those gaps.
+func (s *session) commitStopAtGap(ctx context.Context, tasks []*engine.Task, turns []turn) {
+	stopped := false
+	for i, t := range tasks {
+		if turns[i].err != nil && !t.HasStoppedAtGap() {
+			return
+		}
+		stopped = stopped || turns[i].err != nil
+	}
+	if !stopped {
+		return
+	}
+	err := s.commitAll(ctx)
+	if err != nil {
+		s.a.cfg.Logger.Warn("cannot commit the stop at missed deletions", "cause", err)
+	}
+}
+
 func (s *session) hasExpired(topic string, partition int32, g Gap, startedMs int64) (bool, error) {
+	if g.Stopped {
+		return true, nil
+	}
 	c, err := s.compactionOf(topic)
 	progress := capture.Progress{StartedMs: startedMs, ReadMs: g.ReadMs}
 	if err != nil || !c.enabled || !progress.Expired(c.Compaction, time.Now().UnixMilli()) {

@@ -66,6 +66,13 @@ func TestTableThatMissedDeletionsStops(t *testing.T) {
 		!strings.Contains(err.Error(), "delete.retention.ms") {
 		t.Fatalf("got %v", err)
 	}
+	policy := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}
+	_, err = kadm.NewClient(x.cl).AlterTopicConfigs(t.Context(), policy, "rows")
+	check(err)
+	err = run(7, nil)
+	if err == nil || !strings.Contains(err.Error(), "a table could keep deleted rows") {
+		t.Fatalf("without compaction, got %v", err)
+	}
 	var deleted streams.Deleted
 	check(run(7, func(d streams.Deleted) { deleted = d }))
 	if deleted != (streams.Deleted{Topic: "rows", From: 5, To: 6}) {

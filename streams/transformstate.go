@@ -22,6 +22,9 @@ type Gap = engine.Gap
 // Gap returns the gap that precedes the current record of an input topic.
 func (s Task) Gap() (_ Gap, found bool) { return s.task.Gap() }
 
+// StopAt fails the current record because of its gap, and commits that fact. See Gap.Stopped.
+func (s Task) StopAt(gap Gap, err error) { s.task.StopAt(gap, err) }
+
 // WatchGaps makes the task call atEnd for a gap at the end of an input topic, which Gap then returns. Gap.ReadMs also
 // follows the wall clock for that topic. WatchGaps must be called while the task is opened.
 func (s Task) WatchGaps(topic string, atEnd func()) { s.task.WatchGaps(topic, atEnd) }

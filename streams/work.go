@@ -70,6 +70,7 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 		}
 	}
 	turns := s.run(tasks, now, began.Add(s.a.cfg.CommitEvery))
+	s.commitStopAtGap(ctx, tasks, turns)
 	s.late = false
 	for i, t := range tasks {
 		n := turns[i].n

@@ -113,7 +113,8 @@ func (w *deletionWatch) check() {
 	}
 	state, nowMs := w.state(), w.task.Wall()
 	progress := capture.Progress{ReadMs: gap.ReadMs} // with changed keys, only the age of the gap counts
-	if !state.Compacted || !progress.Expired(state.Compaction, nowMs) {
+	mayHaveExpired := state.Compacted && progress.Expired(state.Compaction, nowMs)
+	if !gap.Stopped && !mayHaveExpired {
 		return
 	}
 	progress.StartedMs = *w.startedMs
@@ -123,12 +124,12 @@ func (w *deletionWatch) check() {
 	if progress.StartedMs > 0 && w.hasEarlierKeys != nil && w.hasEarlierKeys() {
 		progress.KeysChanged()
 	}
-	if !progress.Expired(state.Compaction, nowMs) || w.isAborted(gap) {
+	if !gap.Stopped && (!progress.Expired(state.Compaction, nowMs) || w.isAborted(gap)) {
 		return
 	}
 	missed, o := missedDeletions{w.source, progress.StartedMs == 0, nowMs, state.DeleteRetentionMs}, w.task.Origin()
 	if w.b.q.BadRecords != plan.Skip {
-		w.task.Fail("decode", stopError{missed})
+		w.task.StopAt(gap, stopError{missed})
 	}
 	w.b.report(Problem{
 		Kind: Deleted, Query: w.b.query, Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, Err: missed,

@@ -1,15 +1,24 @@
 package engine
 
+import "maps"
+
 // markedGap is a gap in the offsets of an input that only transaction markers have followed.
-type markedGap struct{ from, next int64 }
+// A gap at which the task has stopped is kept in the same way. Both are committed while next is the input's offset.
+type markedGap struct {
+	from, next int64
+	stopped    bool
+}
+
+// hasMarkedGap reports whether input.marked precedes the next record.
+func (in *input) hasMarkedGap() bool { return in.marked.next > 0 && in.marked.next == in.next }
 
 // noteMarker keeps the gap before a transaction marker for the next record.
 func (in *input) noteMarker(m *Message) {
 	switch g := &in.marked; {
-	case g.next > 0 && g.next == in.next:
+	case in.hasMarkedGap():
 		g.next = m.Offset + 1
 	case in.next >= 0 && m.Offset > in.next:
-		*g = markedGap{in.next, m.Offset + 1}
+		*g = markedGap{from: in.next, next: m.Offset + 1}
 	}
 }
 
@@ -21,15 +30,17 @@ type Gap struct {
 	ReadMs int64
 	// Last reports that no record and no marker follows the gap.
 	Last bool
+	// Stopped reports that the task has stopped at the gap before. The topic's settings may have changed since then.
+	Stopped bool
 }
 
 // Gap returns the gap that precedes the current record of an input topic.
 func (t *Task) Gap() (_ Gap, found bool) { return t.gapBefore(t.last, &t.Now) }
 
 func (t *Task) gapBefore(in *input, m *Message) (_ Gap, found bool) {
-	from, to := in.next, m.Offset
-	if in.marked.next > 0 && in.marked.next == in.next {
-		from = in.marked.from
+	from, to, stopped := in.next, m.Offset, false
+	if in.hasMarkedGap() {
+		from, stopped = in.marked.from, in.marked.stopped
 	}
 	if m.absent {
 		to++
@@ -41,12 +52,25 @@ func (t *Task) gapBefore(in *input, m *Message) (_ Gap, found bool) {
 	if in.firstEnd >= 0 && from >= in.firstEnd && !t.WasPaused { // the task was fetching when they were written
 		readMs = max(readMs, m.Time)
 	}
-	return Gap{from, to, readMs, m.absent}, true
+	return Gap{from, to, readMs, m.absent, stopped}, true
+}
+
+// StopAt fails the current record because of its gap. The caller of the task must then commit. See Gap.Stopped.
+func (t *Task) StopAt(gap Gap, err error) {
+	t.last.marked = markedGap{from: gap.From, next: t.last.next, stopped: true}
+	t.Fail("decode", err)
+}
+
+// HasStoppedAtGap reports whether the last record has failed in StopAt.
+func (t *Task) HasStoppedAtGap() bool {
+	return t.last != nil && t.last.hasMarkedGap() && t.last.marked.stopped
 }
 
 const (
 	// readNote and startedNote name gapWatch.notedMs and gapWatch.startedMs in the metadata of an offset.
 	readNote, startedNote = "gap:read", "gap:started"
+	// markedNote and stoppedNote name the start of a markedGap, and its flag.
+	markedNote, stoppedNote = "gap:from", "gap:stopped"
 	// readNoteEveryMs is how often a task commits readNote, even if it is idle.
 	readNoteEveryMs = 10 * 60 * 1000
 )
@@ -59,6 +83,27 @@ type gapWatch struct {
 	end, endMs      int64  // an end offset, and a time at which it was known
 	dueMs           int64  // when notedMs changes next, or 0 after the task was opened
 	startedMs       int64  // see Task.Missed; 0 before the first record
+}
+
+// withMarkedGap adds the marked gap of a watched input to the metadata of its offset.
+func (in *input) withMarkedGap(times map[string]*int64) map[string]*int64 {
+	if in.watch.atEnd == nil || !in.hasMarkedGap() {
+		return times
+	}
+	times = maps.Clone(times)
+	times[markedNote] = &in.marked.from
+	if in.marked.stopped {
+		times[stoppedNote] = new(int64(1))
+	}
+	return times
+}
+
+// resumeMarkedGap is the inverse of withMarkedGap.
+func (in *input) resumeMarkedGap(notes map[string]int64) {
+	from, found := notes[markedNote]
+	if found {
+		in.marked = markedGap{from: from, next: in.next, stopped: notes[stoppedNote] > 0}
+	}
 }
 
 // WatchGaps makes the task call atEnd for a gap that no record of a topic follows. It must be called while the task
@@ -74,8 +119,11 @@ func (t *Task) watchTable(in *input) {
 			return
 		}
 		err := t.Missed(in.topic, t.Partition, gap, in.watch.startedMs)
-		if err != nil {
+		switch {
+		case IsTemporary(err):
 			t.Fail("decode", err)
+		case err != nil:
+			t.StopAt(gap, err)
 		}
 	}
 	in.process = func(m *Message) {

@@ -134,6 +134,7 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 			in.rows = int32(times[packNote])
 			in.watch.readMs, in.watch.notedMs = times[readNote], times[readNote]
 			in.watch.startedMs = times[startedNote]
+			in.resumeMarkedGap(times)
 			t.resumeWatermarks(in, times)
 			if newest, ok := times[newestNote]; ok {
 				in.newest = newest
@@ -417,6 +418,7 @@ func (t *Task) Offsets() []Offset {
 			times = maps.Clone(times)
 			times[startedNote] = &in.watch.startedMs
 		}
+		times = in.withMarkedGap(times)
 		if t.Stats.Late > 0 {
 			times = maps.Clone(times)
 			times[lateNote] = &t.Stats.Late
