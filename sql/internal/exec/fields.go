@@ -85,6 +85,7 @@ func (w *fieldWatch) check(task streams.Task, o *streams.Origin, s *catalog.Sour
 	for i, word := range present {
 		expected := max(*w.seen[i], 0)
 		*w.seen[i] = expected | word
+		expected |= w.fields.Renamed(i)
 		for j, sampled := range w.sampled {
 			if o.Time > s.Samples[j].TimeMs {
 				expected |= sampled[i]

@@ -67,8 +67,8 @@ func (t *Topology) replaced(r Remedies, statement string, state State) string {
 func (t *Topology) missedRemedy(missed missedDeletions, r Remedies) string {
 	if !missed.keysChanged {
 		return "To compute the results from the current rows, " + t.replaced(r, "", NewState) +
-			fmt.Sprintf(" If the new query needs more than %d ms to catch up, raise delete.retention.ms of the topic. "+
-				"That alone only hides this error.", missed.retentionMs) + t.accepting()
+			fmt.Sprintf(" If the new query needs more than %d ms to catch up, raise delete.retention.ms of the topic.",
+				missed.retentionMs) + t.accepting()
 	}
 	return "First run: " + setProperty(missed.source, plan.IgnoreUntil, fmt.Sprint(missed.wallMs)) +
 		" Then take a snapshot of the table with its connector. To read only that snapshot and the later events, " +
@@ -92,15 +92,19 @@ func newNames(s *catalog.Source, missing format.Missing) []string {
 
 func missingRemedy(column columnError, missing format.Missing) string {
 	s, remedy := column.source, ""
-	candidates := newNames(s, missing)
+	candidates, direction, otherwise := newNames(s, missing), "to ", "If it was dropped"
+	if missing.EarlierName != "" {
+		candidates, direction, otherwise = []string{missing.EarlierName}, "from ", "If that was another column"
+	}
 	for _, name := range candidates[:min(len(candidates), candidatesMax)] {
 		alias := ast.QuoteName(strings.ToUpper(name))
-		remedy += "If it was renamed to " + alias + ", run: " + alterColumn(s, missing.Path, "ADD ALIAS "+alias) + " "
+		remedy += "If it was renamed " + direction + alias + ", run: " +
+			alterColumn(s, missing.Path, "ADD ALIAS "+alias) + " "
 	}
 	if column.target.Key && s.Kind == catalog.Table {
 		return remedy + otherKeyRemedy(s)
 	}
-	return remedy + "If it was dropped, read it as NULL with: " + alterColumn(s, missing.Path, "SET DEFAULT NULL") +
+	return remedy + otherwise + ", read it as NULL with: " + alterColumn(s, missing.Path, "SET DEFAULT NULL") +
 		" The query then continues at that record."
 }
 

@@ -87,6 +87,8 @@ type Missing struct {
 	Path []string
 	// Others lists the fields of the schema that no column reads. One of them may be the new name.
 	Others []Other
+	// EarlierName is the name under which a Protobuf schema has the column's field number, or "".
+	EarlierName string
 }
 
 // Other is a field of a schema, within the struct at a path.
@@ -96,6 +98,10 @@ type Other struct {
 }
 
 func (m Missing) Error() string {
+	if m.EarlierName != "" {
+		return fmt.Sprintf("the record's schema has the field number of the column %s under the name %s",
+			ast.QuotePath(m.Path), m.EarlierName)
+	}
 	return fmt.Sprintf("the column %s has disappeared from the schema of the records", ast.QuotePath(m.Path))
 }
 
@@ -130,6 +136,18 @@ type presence struct {
 	root   *types.Type
 	fields []numberedField
 	others []Other
+	// renamed holds the fields that the schema has under earlierNames. Both can be nil. See noteRenames.
+	renamed      FieldSet
+	earlierNames map[int]string
+}
+
+func (p *presence) lacksAny(set FieldSet) bool {
+	for i, word := range set {
+		if word&^p.FieldSet[i] != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func newPresence(root *types.Type) *presence {
@@ -285,9 +303,17 @@ func (f *Fields) Of(data []byte) (_ FieldSet, err error) {
 	return f.last.FieldSet, nil
 }
 
+// Renamed returns one word of the fields that the last result of Of lacks, although its schema has their numbers.
+func (f *Fields) Renamed(word int) int64 {
+	if f.last.renamed == nil {
+		return 0
+	}
+	return f.last.renamed[word]
+}
+
 // Missing returns the error for a field that the last result of Of lacks.
 func (f *Fields) Missing(number int) Missing {
-	return Missing{Path: f.all.fields[number].path, Others: f.last.others}
+	return Missing{Path: f.all.fields[number].path, Others: f.last.others, EarlierName: f.last.earlierNames[number]}
 }
 
 func (f *Fields) lookUp(data []byte) error {
@@ -308,6 +334,12 @@ func (f *Fields) lookUp(data []byte) error {
 			return fmt.Errorf("cannot get schema %d: %w", id, err)
 		}
 		p = f.presenceIn(s, indexes)
+		if p != nil && f.target.Spec.Name == Protobuf {
+			err = f.noteRenames(p, s, indexes)
+			if err != nil {
+				return err
+			}
+		}
 		if len(f.known) >= readersMax {
 			clear(f.known)
 		}
@@ -326,9 +358,10 @@ func (f *Fields) presenceIn(s Schema, indexes []int) *presence {
 	}
 	n := &inference{keepCase: true}
 	var written *types.Type
-	if proto, ok := parsed.(*schema.ProtobufSchema); ok {
-		written = n.messageAt(proto, indexes)
-	} else {
+	switch message := protoMessageOf(s, indexes); {
+	case message != nil:
+		written = n.message(message)
+	case spec.Name != Protobuf:
 		written, _ = n.root(spec, s, parsed)
 	}
 	if written == nil || n.err != nil {
@@ -340,18 +373,6 @@ func (f *Fields) presenceIn(s Schema, indexes []int) *presence {
 	p := newPresence(f.all.root)
 	p.add(written)
 	return p
-}
-
-func (n *inference) messageAt(s *schema.ProtobufSchema, indexes []int) *types.Type {
-	file, err := s.Descriptor()
-	if err != nil {
-		return nil
-	}
-	message, err := messageAt(file, indexes)
-	if err != nil {
-		return nil
-	}
-	return n.message(message)
 }
 
 // AvroAliases returns the earlier names that an Avro schema states for the fields of inferred columns.
