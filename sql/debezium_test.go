@@ -106,6 +106,19 @@ func TestPlaceholdersOfDebezium(t *testing.T) {
 	}
 }
 
+func TestInfiniteDatesOfDebezium(t *testing.T) {
+	c := newCluster(t)
+	s := c.start()
+	row := debeziumRow(`{"type":"int32","optional":true,"name":"io.debezium.time.Date","field":"day"}`)
+	for i, days := range []int{-622191233, 622191232, -2147472692} { // the count has overflowed
+		name := fmt.Sprint("t", i)
+		event := postgresConnector().event(row, "c", "null", fmt.Sprintf(`{"id":1,"day":%d}`, days))
+		c.feed(name, 1, "", nil).send(0, fmt.Appendf(nil, debeziumKey, 1), event)
+		s.run(strings.ReplaceAll(capturedOrders, "orders", name))
+		contains(t, s.rows("SELECT id FROM "+name+" WHERE day < '2000-01-01';"), "infinite or out of range")
+	}
+}
+
 func TestEventsWithoutColumnsAreRejected(t *testing.T) {
 	c := newCluster(t)
 	s := c.start()

@@ -3,7 +3,6 @@ package format
 import (
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 
@@ -157,9 +156,10 @@ func (r *reading) parseTime(text []byte, t *types.Type) (row.Value, error) {
 	return v, nil
 }
 
-// Debezium writes numbers of this size for infinity, in every unit.
+// Debezium writes numbers of at least this size for infinity, in every unit. Its count of days overflows, and so has
+// either sign. It is still beyond the 200,000 years of a DATE.
 const (
-	infiniteDays  = math.MaxInt32
+	infiniteDays  = 200_000 * 366
 	infiniteUnits = 9223372036825200000
 )
 

@@ -65,6 +65,12 @@ func Connect(t testing.TB) Jars {
 	return get(t, "connect")
 }
 
+// Debezium fetches the jars of Debezium's PostgreSQL connector, or skips the test.
+func Debezium(t testing.TB) Jars {
+	t.Helper()
+	return get(t, "debezium")
+}
+
 // Avro fetches the jars of Apache Avro, or skips the test.
 func Avro(t testing.TB) Jars {
 	t.Helper()
