@@ -217,11 +217,10 @@ func withEvent(origin []byte, position catalog.EventPosition) []byte {
 
 // truncate deletes the results whose last record is in a partition.
 func (h *holder) truncate(partition int32) {
-	for key, result := range h.results { //det:ok entries are independent
+	for _, result := range h.results { //det:ok entries are independent
 		if int32(binary.BigEndian.Uint32(result.origin[timestampEnd:])) == partition {
 			h.bytes -= len(result.sort) + len(result.row)
 			result.sort, result.row = nil, nil
-			h.results[key] = result
 		}
 	}
 }

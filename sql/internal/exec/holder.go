@@ -36,10 +36,11 @@ type holder struct {
 	event    *catalog.EventPosition // nil unless the query reads a captured table
 	bytesMax int
 
-	results  map[string]held // by the key of a table's row, or else by sequence
-	final    []held          // the sorted results of the earlier passes
+	results  map[string]*held // by the key of a table's row, or else by sequence
+	final    []*held          // the sorted results of the earlier passes
 	sequence int64
-	bytes    int // of results and final
+	bytes    int    // of results and final
+	scratch  []byte // lets each encoding be allocated once
 
 	seed    maphash.Seed
 	share   share   // of this pass
@@ -57,14 +58,14 @@ type held struct {
 	sequence  int64
 }
 
-func (h held) bytes() int {
+func (h *held) bytes() int {
 	return heldOverhead + len(h.key) + len(h.sort) + len(h.row) + len(h.origin)
 }
 
 func (b *builder) newHolder(emit func(Output)) *holder {
 	h := &holder{
 		q: b.q, sorter: b.sorter(b.q.OrderBy), task: b.task, emit: emit, bytesMax: cmp.Or(b.env.HeldBytesMax, heldBytesDefault),
-		results: map[string]held{}, seed: maphash.MakeSeed(),
+		results: map[string]*held{}, seed: maphash.MakeSeed(),
 	}
 	if b.q.Sources[0].Value.Envelope {
 		h.event = &b.event
@@ -83,7 +84,8 @@ func (h *holder) add(r record) {
 	if h.q.Table {
 		key = r.row[:first]
 	}
-	next := held{key: string(appendKey(nil, key)), sequence: h.sequence}
+	h.scratch = appendKey(h.scratch[:0], key)
+	next := &held{key: string(h.scratch), sequence: h.sequence}
 	if !h.owns(next.key) {
 		return
 	}
@@ -102,7 +104,8 @@ func (h *holder) add(r record) {
 		next.sequence = old.sequence
 	}
 	if !r.null && !(r.nokey && h.q.Table) {
-		next.sort, next.row = h.sorter.append(nil, r.row), row.Append([]byte{}, r.row[first:first+len(h.q.Columns)])
+		h.scratch = row.Append(h.scratch[:0], r.row[first:first+len(h.q.Columns)])
+		next.sort, next.row = h.sorter.append(nil, r.row), append([]byte{}, h.scratch...)
 	} else if !h.q.Scattered {
 		return
 	}
@@ -146,21 +149,24 @@ func (h *holder) shrink() {
 	}
 }
 
-func bytesOf(list []held) (n int) {
+func bytesOf(list []*held) (n int) {
 	for _, result := range list {
 		n += result.bytes()
 	}
 	return n
 }
 
-func (h *holder) remove(old held) {
+func (h *holder) remove(old *held) {
 	h.bytes -= old.bytes()
 	delete(h.results, old.key)
 }
 
-func (h *holder) sorted() []held {
-	list := slices.DeleteFunc(slices.AppendSeq(h.final, maps.Values(h.results)), func(result held) bool { return result.row == nil })
-	slices.SortFunc(list, func(a, b held) int { return cmp.Or(bytes.Compare(a.sort, b.sort), cmp.Compare(a.sequence, b.sequence)) })
+func (h *holder) sorted() []*held {
+	list := slices.AppendSeq(slices.Grow(h.final, len(h.results)), maps.Values(h.results))
+	list = slices.DeleteFunc(list, func(result *held) bool { return result.row == nil })
+	slices.SortFunc(list, func(a, b *held) int {
+		return cmp.Or(bytes.Compare(a.sort, b.sort), cmp.Compare(a.sequence, b.sequence))
+	})
 	return list
 }
 
@@ -171,7 +177,7 @@ func (h *holder) finish() (again bool, err error) {
 		list = list[:min(needed, int64(len(list)))]
 	}
 	h.passes++
-	h.results, h.final, h.sequence, h.bytes = map[string]held{}, nil, 0, 0
+	h.results, h.final, h.sequence, h.bytes = map[string]*held{}, nil, 0, 0
 	if again = len(h.pending) > 0; again {
 		h.share, h.pending = h.pending[0], h.pending[1:]
 	}
