@@ -62,7 +62,8 @@ func TestCapturedTableOfDebezium(t *testing.T) {
 		"database.dbname": "postgres", "topic.prefix": "shop",
 		"topic.creation.default.partitions": "1", "topic.creation.default.replication.factor": "1",
 		// Without these, the events lack the truncates, and have a column's default instead of NULL.
-		"skipped.operations": "none", "value.converter": jsonConverter, "value.converter.replace.null.with.default": "false",
+		"skipped.operations": "none", "value.converter": jsonConverter,
+		"value.converter.replace.null.with.default": "false",
 	})
 	wait.For(t, waitTimeout, func() error {
 		status, text := worker.request(http.MethodPut, "/connectors/shop/config", string(config))
