@@ -134,7 +134,8 @@ func (s *Follower) forget(id kafka.TopicPartition) {
 		return
 	}
 	delete(s.byKey, id)
-	s.parts[at] = FollowerPart{queued: s.parts[at].queued}
+	s.parts[at].turn.release()
+	s.parts[at] = FollowerPart{turn: s.parts[at].turn} // the index may still be in dirty
 	s.free = append(s.free, at)
 }
 

@@ -14,16 +14,14 @@ const followerRepeatsMax = 3
 
 // FollowerPart is a partition of a session.
 type FollowerPart struct {
-	ID        kafka.TopicPartition
-	Request   Requested
-	requested bool // requested, and no records, error or diverging epoch returned since
-	queued    bool // in dirty
-	held      bool // in the session's list of throttled partitions
+	ID       kafka.TopicPartition
+	Request  Requested
+	flow     flow
+	delivery delivery
+	turn     turn
 	// The offsets last sent to the follower, or -1 if the follower may have discarded them.
 	hw, logStart int64
-	sent         bool // records were sent for request
-	again        bool // records had already been sent for the same request
-	repeats      int  // repetitions since the leader last verified the records
+	repeats      int // repetitions since the leader last verified the records
 	arrival      quota.Arrival
 	stream       stream
 
@@ -41,7 +39,7 @@ type FollowerPart struct {
 // be sent immediately.
 func (p *FollowerPart) hasUpdate() (some, urgent bool) {
 	switch {
-	case !p.requested || p.Code == kafka.ErrUnknownLeaderEpoch:
+	case p.flow == flowSuspended || p.Code == kafka.ErrUnknownLeaderEpoch:
 		return false, false // wait until this broker learns of the leader epoch
 	case p.Code != kafka.ErrNone, p.Result.Available > 0, p.Result.Diverging.Epoch >= 0:
 		return true, true
@@ -56,19 +54,17 @@ func (p *FollowerPart) hasUpdate() (some, urgent bool) {
 // records twice and discarded one of the responses. In each case it may have dropped the high
 // watermark and log start offset, and no later response may be due.
 func (p *FollowerPart) setRequest(a *Requested) {
-	dropped := p.Streaming() // the follower has given up its stream
-	p.stream = stream{}
-	if dropped || !p.sent || p.again || a.Epoch != p.Request.Epoch {
+	if p.Streaming() || p.delivery != firstSent || a.Epoch != p.Request.Epoch {
 		p.hw, p.logStart = -1, -1
 	}
 	switch {
 	case a.Offset != p.Request.Offset || a.Epoch != p.Request.Epoch:
-		p.again, p.repeats = false, 0
-	case p.sent:
-		p.again = true
+		p.delivery = firstPending
+		p.repeats = 0
+	case p.delivery.repeat():
 		p.repeats++
 	}
-	p.Request, p.requested, p.sent = *a, true, false
+	p.request(a)
 }
 
 // RecordOffsets records the offsets that the response contains.
@@ -78,7 +74,7 @@ func (p *FollowerPart) RecordOffsets(highWatermark, logStart int64) {
 
 // RecordRead records whether a read has added records to the response. It follows RecordOffsets.
 func (p *FollowerPart) RecordRead(sent bool, now clock.Mono) {
-	p.sent = sent
+	p.delivery.record(sent)
 	if sent {
 		p.arrival.Responded(p.hw, now)
 	}

@@ -8,8 +8,9 @@ import (
 
 // Queue marks a partition for the next shard query.
 func (s *Follower) Queue(at int) {
-	if p := &s.parts[at]; p.requested && !p.queued {
-		p.queued = true
+	p := &s.parts[at]
+	if p.flow != flowSuspended && !p.turn.queued() {
+		p.turn.enqueue()
 		s.dirty = append(s.dirty, at)
 	}
 }
@@ -68,7 +69,7 @@ func (s *Follower) position(p *FollowerPart) replica.Position {
 func (s *Follower) Collect(listed []int) (_ []int, urgent, progress bool) {
 	for _, at := range s.dirty {
 		p := &s.parts[at]
-		p.queued = false
+		p.turn.dequeue()
 		if some, atOnce := p.hasUpdate(); some {
 			listed = append(listed, at)
 			urgent, progress = urgent || atOnce, progress || !atOnce
@@ -83,15 +84,16 @@ func (s *Follower) Collect(listed []int) (_ []int, urgent, progress bool) {
 func (s *Follower) List(listed []int, add func(*FollowerPart)) {
 	for _, at := range listed {
 		p := &s.parts[at]
-		if some, _ := p.hasUpdate(); !some || p.queued {
+		some, _ := p.hasUpdate()
+		if !some || p.turn.queued() {
 			continue // duplicate entry
 		}
-		p.queued = true
+		p.turn.enqueue() // the queue is empty, so its state can mark the partitions that were added
 		add(p)
 		p.Result.Producers = nil
 	}
 	for i := range listed {
-		s.parts[listed[i]].queued = false
+		s.parts[listed[i]].turn.dequeue()
 	}
 }
 

@@ -42,7 +42,7 @@ type send struct {
 }
 
 // Streaming reports whether the partition's next response continues a stream.
-func (p *FollowerPart) Streaming() bool { return p.stream.id != 0 }
+func (p *FollowerPart) Streaming() bool { return p.flow == flowStreaming }
 
 func (p *FollowerPart) mayStream() bool {
 	grant := p.Request.Follows.Grant
@@ -92,18 +92,12 @@ func (s *Follower) Respond(at int, sent Sent, bytes int64) (step replica.StreamS
 		mark.Hit("session.stream-started")
 		return replica.StreamFirst, false
 	}
-	p.requested = false
 	if !streamed {
+		p.suspend()
 		return replica.StreamNone, true
 	}
 	p.endStream()
 	return replica.StreamLast, true
-}
-
-// endStream ends the partition's stream. The follower may have dropped the offsets in its responses.
-func (p *FollowerPart) endStream() {
-	p.stream = stream{}
-	p.sent = false
 }
 
 // extendStream starts or continues a stream after the records of the partition's result.
@@ -111,7 +105,7 @@ func (s *Follower) extendStream(at int, bytes int64) {
 	p := &s.parts[at]
 	if !p.Streaming() {
 		s.streams++
-		p.stream.id = s.streams
+		p.startStream(s.streams)
 	}
 	p.stream.cursor = Cursor{Offset: p.Result.Plan.UpTo, LastEpoch: p.Result.EndEpoch}
 	w, _ := s.window(p)

@@ -17,7 +17,8 @@ func TestForgottenPartitionsLeaveTheSession(t *testing.T) {
 		s.Update(r)
 		id := kafka.TopicPartition{Topic: kafka.UUID{1}, Partition: i}
 		s.Report(&kafka.DurableReport{Positions: []kafka.ReportedPosition{{ID: id}}})
-		if p := &s.parts[s.byKey[id]]; p.ID != id || !p.requested || p.Request.Offset != int64(i) {
+		p := &s.parts[s.byKey[id]]
+		if p.ID != id || p.flow != flowRequested || p.Request.Offset != int64(i) {
 			t.Fatalf("partition %d is kept as %+v", i, p)
 		}
 	}

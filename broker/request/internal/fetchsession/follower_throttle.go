@@ -17,7 +17,7 @@ func (s *Follower) Throttle(follower int32) {
 		held := s.held
 		s.held = nil
 		for _, at := range held {
-			s.parts[at].held = false
+			s.parts[at].turn.release()
 			s.Queue(at)
 		}
 	}
@@ -25,19 +25,20 @@ func (s *Follower) Throttle(follower int32) {
 	for _, at := range s.dirty {
 		p := &s.parts[at]
 		wait := time.Duration(0)
-		if p.requested {
+		if p.flow != flowSuspended {
 			wait = s.Owes(p, follower, now)
 		}
 		if wait <= 0 {
 			kept = append(kept, at)
 			continue
 		}
-		p.queued = false
+		p.turn.dequeue()
 		if until := now.Add(wait); len(s.held) == 0 || until < s.heldTo {
 			s.heldTo = until
 		}
-		if !p.held {
-			p.held, s.held = true, append(s.held, at)
+		if !p.turn.held() {
+			p.turn.hold()
+			s.held = append(s.held, at)
 		}
 	}
 	s.dirty = kept
