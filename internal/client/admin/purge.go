@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -49,7 +50,9 @@ func (c *Client) PlanPurge(ctx context.Context, spec PurgeSpec, topics ...string
 }
 
 func (c *Client) planTopicPurge(ctx context.Context, spec PurgeSpec, topic string) ([]Purge, error) {
-	if obstacle := purgeObstacle(topic, c.topicValues(ctx, topic)); obstacle != "" {
+	configs := c.topicValues(ctx, topic)
+	obstacle := purgeObstacle(topic, configs)
+	if obstacle != "" {
 		return nil, RequestError(kerr.PolicyViolation, obstacle)
 	}
 	starts, err := c.adm.ListStartOffsets(ctx, topic)
@@ -64,7 +67,27 @@ func (c *Client) planTopicPurge(ctx context.Context, spec PurgeSpec, topic strin
 	if err != nil {
 		return nil, err
 	}
-	return spec.plan(topic, starts[topic], targets[topic], ends[topic])
+	plan, err := spec.plan(topic, starts[topic], targets[topic], ends[topic])
+	if err != nil {
+		return nil, err
+	}
+	metadata, _ := c.adm.Metadata(ctx, topic) // without it, the purge itself times out
+	return plan, checkMinISR(plan, metadata.Topics[topic].Partitions, configs["min.insync.replicas"])
+}
+
+// checkMinISR returns an error if a partition of a plan has too few in-sync replicas to commit a deletion.
+func checkMinISR(plan []Purge, partitions kadm.PartitionDetails, setting string) error {
+	minISR, _ := strconv.Atoi(setting) // 0 if the user may not read it
+	for _, purge := range plan {
+		p := partitions[purge.Partition]
+		required := min(minISR, len(p.Replicas))
+		if len(p.ISR) < required {
+			const format = "partition %d has %d of the %d in-sync replicas that min.insync.replicas requires: " +
+				"restore its replicas first; moldau doctor names the cause"
+			return RequestError(kerr.NotEnoughReplicas, fmt.Sprintf(format, p.Partition, len(p.ISR), required))
+		}
+	}
+	return nil
 }
 
 func (s PurgeSpec) plan(topic string, starts, targets, ends map[int32]kadm.ListedOffset) (plan []Purge, err error) {
