@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
-// Host returns the broker's broken links and latencies. It omits Behind, which needs the shards.
+// Host returns the broker's broken links and latencies. It omits Behind and Stalls, which need the shards.
 func (s Health) Host() (h healthapi.Host) {
 	if s.Running != nil || s.ControllerOnly {
 		return h
@@ -36,6 +36,7 @@ func (s Health) Host() (h healthapi.Host) {
 	h.DiskMs = float64(p.Report.Latency.Disk) / float64(time.Millisecond)
 	h.NetworkMs = float64(p.Report.Latency.Network) / float64(time.Millisecond)
 	h.DiskFault = slices.ContainsFunc(s.dirs, func(d dirHealth) bool { return d.err != nil || d.sync > s.Stall || d.full > 0 })
+	h.DiskStalled = slices.ContainsFunc(s.dirs, func(d dirHealth) bool { return d.err == nil && d.sync > s.Stall })
 	return h
 }
 
@@ -63,6 +64,8 @@ func (s Health) hostProblems(add func(since clock.Mono, format string, args ...a
 		add(s.Peers.DemotedSince, healthapi.ProblemDemoted+" because of a slow disk")
 	case healthapi.Network:
 		add(s.Peers.DemotedSince, healthapi.ProblemDemoted+" because of a slow network")
+	case healthapi.Unstable:
+		add(s.Peers.DemotedSince, healthapi.ProblemDemoted+" because of repeated failures")
 	}
 }
 

@@ -85,7 +85,9 @@ func (c *Client) liveVoters(ctx context.Context, first *Quorum) ([]safestop.Vote
 			before, leads := findReplica(first.Voters, v.ReplicaID, nil), v.ReplicaID == later.LeaderID
 			current := leads || v.LastCaughtUp > 0 && newest-v.LastCaughtUp <= voterLagMaxMs
 			running := leads || before != nil && v.LastFetch > before.LastFetch
-			voters, awaited = append(voters, safestop.Voter{ID: v.ReplicaID, CaughtUp: current && running}), awaited || current && !running
+			emptied := !leads && later.Emptied(&v)
+			voters = append(voters, safestop.Voter{ID: v.ReplicaID, CaughtUp: current && running, Emptied: emptied})
+			awaited = awaited || (current && !running)
 		}
 		if !awaited || waited >= 2*voterFetchInterval {
 			return voters, nil

@@ -27,7 +27,9 @@ func safeToStopCommand(a *clikit.App) *cobra.Command {
 		Use: "safe-to-stop ID", Short: "Check that a node can be stopped without an outage", Args: cobra.ExactArgs(1),
 		Long: `Exit with status 0 only if the metadata quorum keeps its majority without the node,
 and every partition keeps its minimum number of in-sync replicas. The remaining nodes
-must reach each other. A demoted broker counts as in sync if it keeps up with its leaders.`,
+must reach each other. A voter counts if it has its vote and a current log, and if its
+syncs and round trips take at most about a second. A demoted broker counts as in sync
+if it keeps up with its leaders.`,
 		Example: "  moldau cluster safe-to-stop 2 --wait 5m",
 	}
 	c.Flags().DurationVar(&wait, "wait", 0, "repeat the check for this long until the node is safe to stop")

@@ -1,6 +1,7 @@
 package safestop
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -12,6 +13,13 @@ type Hosts map[int32]healthapi.Host
 
 // Demoted reports whether a broker is demoted.
 func (h Hosts) Demoted(broker int32) bool { return h[broker].Demotion != "" }
+
+func (h Hosts) demotionCause(broker int32) string {
+	if h[broker].Demotion == healthapi.Unstable {
+		return "repeated failures"
+	}
+	return "slow " + string(h[broker].Demotion)
+}
 
 // KeepsUp reports whether a broker is demoted, and would join the ISRs of the given leaders as soon as its
 // demotion ends. That requires a report from each leader.
@@ -55,16 +63,21 @@ func (h Hosts) replicationLink(leader, follower int32) string {
 	return describeLink(h[follower].Brokers, follower, leader)
 }
 
-// raftLink describes the broken link between two voters, or returns "". The leader calls its followers.
+// raftLink describes the broken link between two voters, or returns "". Both directions must work, because
+// either voter may have the longer log, and then only that voter can win.
 func (h Hosts) raftLink(leader, follower int32) string {
-	return describeLink(h[leader].Controllers, leader, follower)
+	forward := describeLink(h[leader].Controllers, leader, follower)
+	return cmp.Or(forward, describeLink(h[follower].Controllers, follower, leader))
 }
 
 func describeLink(links []healthapi.Link, from, to int32) string {
-	for _, l := range links {
-		if l.Node == to && from != to {
-			return fmt.Sprintf("; node %d cannot reach node %d at %s", from, to, l.Address)
-		}
+	link, broken := healthapi.FindLink(links, to)
+	if !broken || from == to {
+		return ""
 	}
-	return ""
+	text := fmt.Sprintf("; node %d cannot reach node %d at %s", from, to, link.Address)
+	if link.DropsLargePackets() {
+		text += ": check the MTU"
+	}
+	return text
 }

@@ -22,6 +22,7 @@ type Cluster struct {
 type Voter struct {
 	ID       int32
 	CaughtUp bool // it is running and has recently had the whole metadata log
+	Emptied  bool // its node has lost the metadata directory, and with it the vote
 }
 
 // Partition is the replication state of a partition.
@@ -93,7 +94,8 @@ func (c *Cluster) remaining(p Partition, node int32, required int) (replicas []i
 func (c *Cluster) demotions(p Partition, node int32) (text string) {
 	for _, id := range p.Replicas {
 		if id != node && c.Hosts.Demoted(id) && !slices.Contains(p.ISR, id) && !c.Hosts.KeepsUp(id, p.ISR) {
-			text += fmt.Sprintf("; broker %d is demoted because of its slow %s, and does not keep up: %s", id, c.Hosts[id].Demotion, DemotionRemedy(id))
+			const format = "; broker %d is demoted because of its %s, and does not keep up: %s"
+			text += fmt.Sprintf(format, id, c.Hosts.demotionCause(id), DemotionRemedy(id))
 		}
 	}
 	return text
@@ -106,14 +108,42 @@ func checkQuorum(c Cluster, node int32) (o Obstacle, found bool) {
 	}
 	o = Obstacle{Partition: -1, Required: len(voters)/2 + 1}
 	var others []int32
+	var cause string
 	for _, v := range voters {
-		if v.ID != node && v.CaughtUp {
+		switch defect := c.voterDefect(v); {
+		case v.ID == node:
+		case defect == "":
 			others = append(others, v.ID)
+		default:
+			cause += fmt.Sprintf("; voter %d %s", v.ID, defect)
 		}
 	}
-	var cause string
-	o.Remaining, cause = connected(others, c.Hosts.raftLink)
+	var link string
+	o.Remaining, link = connected(others, c.Hosts.raftLink)
+	cause += link
 	o.Permanent = len(voters) <= o.Required
 	o.Reason = fmt.Sprintf("the metadata quorum would have %d of %d voters and needs %d", o.Remaining, len(voters), o.Required) + cause
 	return o, o.Remaining < o.Required
+}
+
+// electionLatencyMaxMs limits the syncs and the round trips of a voter. The election timeouts adapt to a
+// second of each, and the rest allows for the error of the measurement.
+const electionLatencyMaxMs = 1200
+
+// voterDefect returns the reason why a voter cannot take part in an election, or "".
+func (c *Cluster) voterDefect(v Voter) string {
+	host := c.Hosts[v.ID]
+	switch {
+	case v.Emptied:
+		return fmt.Sprintf("has lost its vote with its directory: run moldau cluster quorum replace %d", v.ID)
+	case host.DiskStalled:
+		return "has a stalled disk"
+	case host.DiskMs > electionLatencyMaxMs:
+		return fmt.Sprintf("is too slow for an election: a sync in %s takes %.0f ms", host.Disk, host.DiskMs)
+	case host.NetworkMs > electionLatencyMaxMs:
+		return fmt.Sprintf("is too slow for an election: a round trip takes %.0f ms", host.NetworkMs)
+	case !v.CaughtUp:
+		return "is down or has not caught up"
+	}
+	return ""
 }

@@ -3,7 +3,7 @@ package safestop
 import "testing"
 
 func TestCheck(t *testing.T) {
-	all, healthy := []int32{1, 2, 3}, []Voter{{1, true}, {2, true}, {3, true}}
+	all, healthy := []int32{1, 2, 3}, voters(true, true, true)
 	partition := func(replicas, isr []int32, minISR int) []Partition {
 		return []Partition{{"t", 0, replicas, isr, minISR}}
 	}
@@ -20,8 +20,8 @@ func TestCheck(t *testing.T) {
 		{"already stopped", Cluster{[]int32{2}, nil, partition(all, []int32{2}, 2), nil}, true, false},
 		{"another broker's partition", Cluster{all, healthy, partition([]int32{2}, []int32{2}, 1), nil}, true, false},
 		{"one replica", Cluster{all, healthy, partition([]int32{1}, []int32{1}, 2), nil}, false, true},
-		{"a voter lags", Cluster{all, []Voter{{1, true}, {2, true}, {3, false}}, nil, nil}, false, false},
-		{"the lagging voter", Cluster{all, []Voter{{1, false}, {2, true}, {3, true}}, nil, nil}, true, false},
+		{"a voter lags", Cluster{all, voters(true, true, false), nil, nil}, false, false},
+		{"the lagging voter", Cluster{all, voters(false, true, true), nil, nil}, true, false},
 		{"two voters", Cluster{all, healthy[:2], nil, nil}, false, true},
 		{"not a voter", Cluster{all, healthy[1:], nil, nil}, true, false},
 	} {
