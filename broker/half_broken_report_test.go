@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/faultfs"
@@ -111,4 +112,28 @@ func TestBrokersReportWhetherADemotedBrokerKeepsUp(t *testing.T) {
 			c.t.Errorf("the stalled node reports %+v, and the leader %+v", own, leader)
 		}
 	})
+}
+
+// With two replicas that are both required, no election and no ISR change can end the stall.
+func TestLeaderReportsTheReplicaThatDelaysItsCommits(t *testing.T) {
+	withHalfBroken(t, func(c *halfBroken) {
+		c.create("t", []int32{c.b, c.a}, "min.insync.replicas=2")
+		for _, stalled := range []int32{c.a, c.b} {
+			pass(2 * healthapi.StallLimit)
+			idle := c.report(c.b).Stalls
+			repair := c.hosts[stalled].disk.Add(faultfs.Rule{Ops: []faultfs.Op{faultfs.OpSync}, Delay: 7 * time.Second})
+			c.try(c.b)
+			early := c.report(c.b).Stalls
+			pass(healthapi.StallLimit)
+			got := c.report(c.b).Stalls
+			repair()
+			if len(idle)+len(early) > 0 {
+				c.t.Errorf("the leader reports %+v while idle, and %+v after a second", idle, early)
+			}
+			if len(got) != 1 || got[0].Replica != stalled || got[0].Partitions != 1 {
+				c.t.Errorf("with a stalled disk on node %d, the leader reports %+v", stalled, got)
+			}
+		}
+	}, config.Property{Name: "moldau.disk.stall.ms", Value: "60000"},
+		config.Property{Name: "moldau.demotion.enable", Value: "false"})
 }

@@ -55,13 +55,13 @@ func (b *Broker) Snapshot(s *observe.Snapshot) {
 func (b *Broker) snapshotBroker(s *observe.Snapshot, manager *shard.Manager, img *metaimage.Image) {
 	status.Dirs(s, b.allDirs())
 	status.Cleaner(&s.Cleaner, b.cleaner.Load(), b.cfg.Clock)
+	s.Host = b.host()
 	status.Replicas{
 		NodeID: b.cfg.Settings.NodeID, Clock: b.cfg.Clock, Manager: manager, Layers: b.layers, Directory: b.dirByID,
 	}.Snapshot(s, img)
 	status.Groups(s, manager)
 	s.Groups = b.lag.Request()
 	b.snapshotReplication(s)
-	s.Host = b.host()
 	b.snapshotBackup(&s.Backup, img)
 	b.snapshotRepair(&s.Repair)
 	status.Tenants(s, &b.tenants, img)

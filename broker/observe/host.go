@@ -7,7 +7,8 @@ func (e emitter) host(h *healthapi.Host) {
 	e.gauge("moldau_unreachable_controllers", "Controllers that do not respond to this broker's heartbeats, including those that are down.", float64(len(h.Controllers)))
 	e.gauge("moldau_broker_cut_off", "1 while this broker is cut off from the cluster, and names no leaders.", boolValue(h.CutOff))
 	e.gauge("moldau_broker_avoided", "1 while the controller moves leaderships away from this broker because of broken links.", boolValue(h.Avoided))
-	for _, cause := range []healthapi.Resource{healthapi.Disk, healthapi.Network} {
-		e.gauge("moldau_broker_demoted", "1 while this broker is demoted. The cause is a slow disk or network.", boolValue(h.Demotion == cause), "cause", string(cause))
+	for _, cause := range []healthapi.Resource{healthapi.Disk, healthapi.Network, healthapi.Unstable} {
+		const help = "1 while this broker is demoted. The cause is a slow disk, a slow network or an unstable broker."
+		e.gauge("moldau_broker_demoted", help, boolValue(h.Demotion == cause), "cause", string(cause))
 	}
 }

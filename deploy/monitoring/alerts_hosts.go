@@ -21,9 +21,11 @@ func hostAlerts() []alert {
 			"Check the network between this host and the controllers. If the other nodes are down, start them." + manual("Cut-off broker"),
 			`moldau_broker_cut_off{instance="a"}`, `instance="a"`},
 		{"MoldauBrokerDemoted", `moldau_broker_demoted > 0`, "5m", "warning",
-			"{{ $labels.instance }} is demoted because it is slow",
-			"The broker's disk or network is much slower than that of its peers. The broker has left the ISRs that can spare it, so those partitions have one in-sync replica less.",
-			"Run `moldau doctor`, which shows the latency. Repair or replace the disk or the network link." + manual("Slow broker"),
+			"{{ $labels.instance }} is demoted because it is slow or unstable",
+			"The broker's disk or network is much slower than that of its peers, or the broker keeps failing. " +
+				"The broker has left the ISRs that can spare it, so those partitions have one in-sync replica less.",
+			"Run `moldau doctor`, which shows the cause. Repair or replace the disk or the network link." +
+				manual("Slow broker"),
 			`moldau_broker_demoted{instance="a",cause="disk"}`, `instance="a" cause="disk"`},
 	}
 }

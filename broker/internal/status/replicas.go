@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
 // Replicas provides the metrics of a broker's replicas.
@@ -32,6 +33,7 @@ func (r Replicas) Snapshot(s *observe.Snapshot, img *metaimage.Image) {
 			continue
 		}
 		r.snapshotMoves(&s.Moves, h, &status, meta)
+		r.snapshotStall(&s.Host, h, &status)
 		least, known := minISR[h.Topic]
 		if !known {
 			t := config.ResolveTopic(r.Layers(img, h.Topic))
@@ -61,6 +63,18 @@ func (r Replicas) Snapshot(s *observe.Snapshot, img *metaimage.Image) {
 				Topic: t.Name, Partition: index, Offline: true, Replicas: len(part.Replicas), InSync: len(part.ISR),
 			})
 		}
+	}
+}
+
+// snapshotStall records the replica for which a leader's commits wait.
+func (r Replicas) snapshotStall(host *healthapi.Host, h *shard.Handle, status *replica.Status) {
+	dir := h.Dir()
+	switch {
+	case !status.Leader || dir == nil:
+	case status.Durable < status.Next && dir.Stalled() >= healthapi.StallLimit:
+		host.AddStall(r.NodeID, dir.Stalled())
+	case status.Awaited >= 0:
+		host.AddStall(status.Awaited, r.Clock.Mono().Sub(status.AwaitedSince))
 	}
 }
 

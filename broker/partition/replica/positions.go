@@ -244,6 +244,20 @@ func (r *Replica) catchUpSince() clock.Mono {
 	return since
 }
 
+// awaited returns Status.Awaited and Status.AwaitedSince.
+func (r *Replica) awaited() (broker int32, since clock.Mono) {
+	broker = -1
+	for i := range r.followers {
+		f := &r.followers[i]
+		delaysCommit := r.leading() && f.member && f.durable < r.leo
+		if delaysCommit && (broker < 0 || f.caughtUp < since) {
+			broker = f.broker
+			since = f.caughtUp
+		}
+	}
+	return broker, since
+}
+
 // catchUpBytes returns Status.CatchUpBytes.
 func (r *Replica) catchUpBytes() (bytes int64) {
 	for i := range r.followers {

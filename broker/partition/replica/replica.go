@@ -124,7 +124,9 @@ func (r *Replica) Producers() seglog.ProducerCopy { return r.log.Producers().Cop
 
 // Status returns a snapshot of the replica.
 func (r *Replica) Status() Status {
+	awaited, awaitedSince := r.awaited()
 	return Status{
+		Awaited: awaited, AwaitedSince: awaitedSince,
 		Leader: r.leading(), LeaderEpoch: r.role.LeaderEpoch, PartitionEpoch: r.role.PartitionEpoch,
 		LocalStart: r.log.LogStart(), UploadedTo: r.uploadedTo(), RemoteBytes: r.remoteBytes(), CatchUpBytes: r.catchUpBytes(), CatchUpSince: r.catchUpSince(),
 		LogStart: r.logStart(), HighWatermark: r.hw, LastStable: r.lastStable(), Durable: r.committable(),

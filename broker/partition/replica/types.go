@@ -346,4 +346,8 @@ type Status struct {
 	// CatchUpSince is when the slowest follower outside the ISR was last caught up. It is the maximum time if
 	// no such follower is missing records.
 	CatchUpSince clock.Mono
+	// Awaited is the follower in the ISR that has been missing records for the longest time, or -1. It was
+	// last caught up at AwaitedSince.
+	Awaited      int32
+	AwaitedSince clock.Mono
 }

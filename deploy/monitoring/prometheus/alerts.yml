@@ -200,8 +200,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} is demoted because it is slow"
-          description: "The broker's disk or network is much slower than that of its peers. The broker has left the ISRs that can spare it, so those partitions have one in-sync replica less. Run `moldau doctor`, which shows the latency. Repair or replace the disk or the network link. See the section Slow broker in docs/how-to/handle-a-half-broken-host.md."
+          summary: "{{ $labels.instance }} is demoted because it is slow or unstable"
+          description: "The broker's disk or network is much slower than that of its peers, or the broker keeps failing. The broker has left the ISRs that can spare it, so those partitions have one in-sync replica less. Run `moldau doctor`, which shows the cause. Repair or replace the disk or the network link. See the section Slow broker in docs/how-to/handle-a-half-broken-host.md."
       - alert: MoldauBackupOld
         expr: max(moldau_backup_age_seconds) > 300 + scalar(max(moldau_backup_interval_seconds) or vector(0))
         for: 1m

@@ -403,8 +403,8 @@ tests:
               instance: "a"
               cause: "disk"
             exp_annotations:
-              summary: "a is demoted because it is slow"
-              description: "The broker's disk or network is much slower than that of its peers. The broker has left the ISRs that can spare it, so those partitions have one in-sync replica less. Run `moldau doctor`, which shows the latency. Repair or replace the disk or the network link. See the section Slow broker in docs/how-to/handle-a-half-broken-host.md."
+              summary: "a is demoted because it is slow or unstable"
+              description: "The broker's disk or network is much slower than that of its peers, or the broker keeps failing. The broker has left the ISRs that can spare it, so those partitions have one in-sync replica less. Run `moldau doctor`, which shows the cause. Repair or replace the disk or the network link. See the section Slow broker in docs/how-to/handle-a-half-broken-host.md."
   - interval: 30s
     input_series:
       - series: "moldau_backup_age_seconds{instance=\"a\"}"

@@ -63,9 +63,11 @@ func clusterChecks() []check {
 		},
 		{
 			id: "below-min-isr", severity: Broken, alerts: "MoldauBelowMinInsync", page: "topics", manual: "recover-from-failures.md#lost-node",
-			when:   "A partition has fewer in-sync replicas than `min.insync.replicas`.",
-			remedy: "Start the nodes that hold the missing replicas, or lower min.insync.replicas. The command lists the replicas.",
-			run:    belowMinISR,
+			when: "A partition has fewer in-sync replicas than `min.insync.replicas`.",
+			remedy: "Start the nodes that hold the missing replicas, or lower min.insync.replicas. " +
+				"If they are running, check their links to the leader, including the MTU. " +
+				"The command lists the replicas.",
+			run: belowMinISR,
 		},
 		{
 			id: "under-replicated", severity: Warning, alerts: "MoldauCopiesOutOfSync", page: "topics", manual: "check-health.md#find-under-replicated-partitions",
@@ -221,6 +223,14 @@ func (e *evaluation) addTopics(topics []string, command, format string) {
 	}
 }
 
+// addOutOfSync is like addTopics, for sorted topics with replicas outside their ISRs.
+func (e *evaluation) addOutOfSync(topics []string, format string) {
+	if len(topics) > 0 {
+		f := e.add(only(topics), e.command("topic describe", topics...), format, Abbreviate(topics))
+		f.Remedy = e.outOfSyncRemedy(topics)
+	}
+}
+
 func partitionsOffline(e *evaluation) {
 	topics := e.topicsWith(func(p Partition) bool { return p.Leader < 0 })
 	e.addTopics(topics, "topic describe", "Partitions of %s have no leader, so clients cannot produce to them or consume from them.")
@@ -231,12 +241,13 @@ func belowMinISR(e *evaluation) {
 	for _, s := range e.samples["kafka_cluster_partition_underminisr"] {
 		topics[s.Labels["topic"]] = true
 	}
-	e.addTopics(slices.Sorted(maps.Keys(topics)), "topic describe", "Partitions of %s have too few in-sync replicas, so they reject writes with acks=all.")
+	const format = "Partitions of %s have too few in-sync replicas, so they reject writes with acks=all."
+	e.addOutOfSync(slices.Sorted(maps.Keys(topics)), format)
 }
 
 func underReplicated(e *evaluation) {
 	topics := e.topicsWith(func(p Partition) bool { return p.Leader >= 0 && len(p.ISR) < len(p.Replicas) })
-	e.addTopics(topics, "topic describe", "Partitions of %s are under-replicated.")
+	e.addOutOfSync(topics, "Partitions of %s are under-replicated.")
 }
 
 func moveStalled(e *evaluation, s sample) {

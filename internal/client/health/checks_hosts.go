@@ -33,9 +33,18 @@ func hostChecks() []check {
 		},
 		{
 			id: "broker-slow", severity: Warning, alerts: "MoldauBrokerDemoted", page: "nodes", manual: manual + "#slow-broker",
-			when:   "A broker is demoted, or its disk or network latency is at least 100 ms and five times that of its peers.",
+			when: "A broker is demoted as slow, or its disk or network latency is at least 100 ms " +
+				"and five times that of its peers.",
 			remedy: "Repair or replace the disk or the network link. A demotion ends automatically after the broker has recovered. The command lists the nodes.",
 			run:    brokersSlow,
+		},
+		{
+			id: "broker-unstable", severity: Warning, alerts: "MoldauBrokerDemoted", page: "nodes", manual: manual,
+			when: "A broker is demoted because it keeps failing and returning.",
+			remedy: "Look for a link that fails repeatedly, and for pauses of the host or the process. " +
+				"The demotion ends after 30 seconds to 8 minutes without a failure, or with a restart of the broker. " +
+				"The command lists the nodes.",
+			run: brokersUnstable,
 		},
 	}
 }
@@ -61,7 +70,7 @@ func brokersCutOff(e *evaluation) {
 
 // blocked is a listener of a running node, and the brokers that cannot reach it.
 type blocked struct {
-	healthapi.Link // of the first broker
+	healthapi.Link // of the first broker, or of one whose error points to the MTU
 	from           []*Broker
 }
 
@@ -78,6 +87,9 @@ func (e *evaluation) blockedListeners(links func(*healthapi.Host) []healthapi.Li
 			if at < 0 {
 				at = len(all)
 				all = append(all, blocked{Link: link})
+			}
+			if link.DropsLargePackets() {
+				all[at].Error = link.Error
 			}
 			all[at].from = append(all[at].from, b)
 		}
@@ -134,7 +146,17 @@ func peersUnreachable(e *evaluation) {
 				cause += e.avoidance(b.ID)
 			}
 		}
-		e.add(id(l.Node), e.command("cluster nodes"), "%s", cause).Detail = l.Error
+		e.addLink(l.Link, "cluster nodes", cause)
+	}
+}
+
+// addLink adds the finding for a broken link.
+func (e *evaluation) addLink(l healthapi.Link, command, cause string) {
+	f := e.add(id(l.Node), e.command(command), "%s", cause)
+	f.Detail = l.Error
+	if l.DropsLargePackets() {
+		f.Cause += mtuCause
+		f.Remedy = mtuRemedy + " The command shows the addresses."
 	}
 }
 
@@ -148,7 +170,7 @@ func controllersUnreachable(e *evaluation) {
 		if e.Quorum != nil {
 			cause += fmt.Sprintf(" Node %d is the active controller.", e.Quorum.LeaderID)
 		}
-		e.add(id(l.Node), e.command("cluster quorum"), "%s", cause).Detail = l.Error
+		e.addLink(l.Link, "cluster quorum", cause)
 	}
 	if e.Quorum == nil {
 		return
@@ -156,7 +178,8 @@ func controllersUnreachable(e *evaluation) {
 	for _, voter := range slices.Sorted(maps.Keys(e.Quorum.Dedicated)) {
 		for _, l := range e.Quorum.Dedicated[voter].Unreachable {
 			if e.isRunning(l.Node, l.ForMs) {
-				e.add(id(l.Node), e.command("cluster quorum"), "Controller %d cannot reach node %d at %s, its controller listener.", voter, l.Node, l.Address).Detail = l.Error
+				const format = "Controller %d cannot reach node %d at %s, its controller listener."
+				e.addLink(l, "cluster quorum", fmt.Sprintf(format, voter, l.Node, l.Address))
 			}
 		}
 	}
@@ -172,6 +195,15 @@ func brokersSlow(e *evaluation) {
 			case b.Host.Demotion == "" && e.isSlow(b, r):
 				e.add(id(b.ID), e.command("cluster nodes"), "The %s of broker %d is much slower than that of its peers.%s The broker is not demoted, so it delays writes with acks=all.", r, b.ID, latency(&b.Host, r))
 			}
+		}
+	}
+}
+
+func brokersUnstable(e *evaluation) {
+	for _, b := range e.Brokers {
+		if b.Host.Demotion == healthapi.Unstable {
+			const format = "Broker %d is demoted because it keeps failing and returning.%s%s"
+			e.add(id(b.ID), e.command("cluster nodes"), format, b.ID, e.leaderships(b.ID), e.remainingISRs(b.ID))
 		}
 	}
 }

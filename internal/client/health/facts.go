@@ -24,6 +24,9 @@ type Facts struct {
 	Topics       []Topic  // sorted by name
 	Quorum       *admin.Quorum
 	NoController bool
+	// CommitsStuck is set if the active controller has committed none of its pending records for
+	// healthapi.StallLimit.
+	CommitsStuck bool
 	Backup       *backupapi.Status
 	Tenants      []admin.Tenant
 	Mirrors      []mirrorinfo.Status
@@ -131,6 +134,15 @@ func (f *Facts) Services() []healthapi.Service {
 
 // isFlow reports whether a status is that of a MirrorMaker flow.
 func isFlow(m mirrorinfo.Status) bool { return strings.Contains(m.Name, "->") }
+
+// host returns a broker's report on its links and resources, which is empty if the broker sent none.
+func (f *Facts) host(broker int32) *healthapi.Host {
+	at, found := slices.BinarySearchFunc(f.Brokers, broker, func(b Broker, id int32) int { return cmp.Compare(b.ID, id) })
+	if !found {
+		return &healthapi.Host{}
+	}
+	return &f.Brokers[at].Host
+}
 
 // topicsWith returns the topics that have a matching partition.
 func (f *Facts) topicsWith(match func(Partition) bool) (names []string) {

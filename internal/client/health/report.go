@@ -75,9 +75,9 @@ type check struct {
 
 func checks() []check {
 	return slices.Concat(
-		clusterChecks(), hostChecks(), storageChecks(), waitChecks(), credentialChecks(), clientChecks(),
-		schemaChecks(), serviceChecks(), maskChecks(), connectChecks(), sqlChecks(), mirrorChecks(), balancerChecks(),
-		upgradeChecks(), riskChecks(),
+		clusterChecks(), progressChecks(), hostChecks(), storageChecks(), waitChecks(), credentialChecks(),
+		clientChecks(), schemaChecks(), serviceChecks(), maskChecks(), connectChecks(), sqlChecks(), mirrorChecks(),
+		balancerChecks(), upgradeChecks(), riskChecks(),
 	)
 }
 

@@ -94,6 +94,7 @@ func (g *gatherer) run(ctx context.Context) {
 	}
 	// The broker forwards these requests. One that hangs delays all later requests on its connection.
 	g.privileged(ctx, "the quorum", g.quorum)
+	g.watchCommits(ctx)
 	g.privileged(ctx, "backups", g.backup)
 	all.Wait()
 	slices.SortFunc(g.facts.Gaps, func(a, b health.Gap) int { return cmp.Or(cmp.Compare(a.What, b.What), cmp.Compare(a.Why, b.Why)) })
@@ -151,6 +152,7 @@ func (g *gatherer) topics(ctx context.Context) error {
 }
 
 func (g *gatherer) quorum(ctx context.Context) (err error) {
+	g.facts.Quorum = nil // an earlier description is outdated
 	versions, err := ping(ctx, g.entry)
 	if err != nil {
 		return err
