@@ -1,4 +1,4 @@
-// Package halfbroken tests that a cluster keeps writing while one of its three hosts is half broken.
+// Package halfbroken tests that a cluster keeps writing while one of its hosts or zones is half broken.
 //
 // Each case starts a new cluster on test hosts, injects one fault, and leaves it in place. Probes time the writes of
 // several clients, and a ledger checks that nothing is lost. The tests measure real time, so they run one at a time and

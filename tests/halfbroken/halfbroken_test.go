@@ -1,6 +1,7 @@
 package halfbroken
 
 import (
+	"crypto/rand"
 	"flag"
 	"fmt"
 	"os/exec"
@@ -25,6 +26,10 @@ const (
 	// franzMetadataMinAge is how long a new franz-go client delays or omits the refresh of its metadata. The faults start
 	// later, so that they meet a long-running producer.
 	franzMetadataMinAge = 5 * time.Second
+	// adaptation separates the two faults of a case.
+	adaptation = 10 * time.Second
+	// largeRecordBytes fills two packets.
+	largeRecordBytes = 3000
 )
 
 // The times after which the clients abandon a produce request by default.
@@ -44,7 +49,7 @@ func skipWithout(t *testing.T, duration time.Duration) {
 	}
 }
 
-// TestFault leaves each fault in place on one node, and limits the longest wait of four kinds of producers.
+// TestFault leaves each fault in place on one node, and limits the longest wait of several kinds of producers.
 func TestFault(t *testing.T) {
 	skipWithout(t, *faultDuration)
 	jars := kafkajvm.Clients(t)
@@ -54,11 +59,21 @@ func TestFault(t *testing.T) {
 	for _, f := range faults() {
 		for _, r := range f.roles() {
 			t.Run(f.name+"/"+string(r), func(t *testing.T) {
-				run(t, f.storage, func(s *site) {
-					franz := s.startFranz("franz-go", s.newClient())
+				run(t, f.layout, func(s *site) {
+					patient := map[*probe]time.Duration{} // with the timeouts of their clients
+					if f.large {
+						s.padding = make([]byte, largeRecordBytes)
+						rand.Read(s.padding) // so that compression does not help
+						patient[s.startTransactions()] = franzTimeout
+					}
+					patient[s.startFranz("franz-go", s.newClient())] = franzTimeout
 					started := time.Now()
-					java := s.startProgram("java", jars.Command("testdata/Probe.java", s.cluster.Seeds()))
-					librdkafka := s.startProgram("librdkafka", exec.Command(python, "testdata/probe.py", s.cluster.Seeds()))
+					if s.security == nil { // the programs have no security options
+						seeds := s.cluster.Seeds()
+						patient[s.startProgram("java", jars.Command("testdata/Probe.java", seeds))] = javaTimeout
+						librdkafka := exec.Command(python, "testdata/probe.py", seeds)
+						patient[s.startProgram("librdkafka", librdkafka)] = librdkafkaTimeout
+					}
 					impatient := s.startImpatient(f.pattern)
 					time.Sleep(time.Until(started.Add(franzMetadataMinAge))) // a younger client delays its refresh
 					s.chooseVictim(r)
@@ -66,11 +81,13 @@ func TestFault(t *testing.T) {
 					s.finish()
 
 					summary := s.expectWaits(impatient, began, f.limit)
-					summary += s.expectWaits(franz, began, f.limitWithDefaults(franzTimeout))
-					summary += s.expectWaits(java, began, f.limitWithDefaults(javaTimeout))
-					summary += s.expectWaits(librdkafka, began, f.limitWithDefaults(librdkafkaTimeout))
-					if f.pattern != intermittent {
-						summary += s.expectNoSecondStall(impatient, began.Add(f.limit), repaired)
+					for _, p := range s.probes {
+						if p != impatient {
+							summary += s.expectWaits(p, began, f.limitWithDefaults(patient[p]))
+						}
+					}
+					if f.lastStall() != 0 {
+						summary += s.expectNoSecondStall(impatient, began.Add(f.lastStall()), repaired)
 					}
 					t.Logf("longest waits in %s/%s:%s", f.name, r, summary)
 				})
@@ -81,16 +98,33 @@ func TestFault(t *testing.T) {
 
 // endure injects a fault, and repairs it after its duration.
 func (s *site) endure(f fault) (began, ended time.Time) {
+	if f.prepare != nil {
+		f.prepare(s)
+		time.Sleep(adaptation) // the cluster may demote the slow node, but does not have to
+	}
+	marks := s.markLogs()
 	began = time.Now()
 	f.inject(s)
 	if f.finding != nil {
 		time.Sleep(*faultDuration / 2) // doctor must name the cause by then
-		s.expectFinding(f.finding(s))
+		s.expectFindings(f.finding(s))
 	}
 	time.Sleep(time.Until(began.Add(*faultDuration))) // the probes measure during the whole fault
 	ended = time.Now()
+	if f.pattern != periodic && f.limit != noLimit {
+		s.expectCalm(marks)
+	}
 	s.repair()
+	s.restartUnstable()
 	return began, ended
+}
+
+// lastStall returns the time after which the fault must cause no more stalls, or 0 if there is none.
+func (f fault) lastStall() time.Duration {
+	if f.pattern == intermittent || f.pattern == periodic {
+		return f.settles
+	}
+	return f.limit
 }
 
 // limitWithDefaults returns the longest permitted wait of a producer with default settings.
@@ -102,7 +136,7 @@ func (f fault) limitWithDefaults(timeout time.Duration) time.Duration {
 		// The client starts to look for the new leader only when its request has timed out.
 		return timeout + failoverLimit
 	}
-	return defaultsLimit
+	return max(defaultsLimit, f.limit)
 }
 
 // expectWaits checks all records since the start of the fault, so the repair must not cause a longer stall either.

@@ -165,9 +165,13 @@ func (s *site) startImpatient(faults pattern) *probe {
 func (s *site) startFranz(name string, clients ...*kgo.Client) *probe {
 	p := newProbe(name)
 	return s.start(p, func(partition int32, value string) {
-		record := &kgo.Record{Topic: probeTopic, Partition: partition, Value: []byte(value)}
+		record := s.record(partition, value)
 		clients[int(partition)%len(clients)].Produce(s.t.Context(), record, func(_ *kgo.Record, err error) { p.complete(value, err) })
 	})
+}
+
+func (s *site) record(partition int32, value string) *kgo.Record {
+	return &kgo.Record{Topic: probeTopic, Partition: partition, Key: s.padding, Value: []byte(value)}
 }
 
 // startProgram starts a probe whose client is a program in testdata.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,14 +28,16 @@ const (
 	preferredLeaderCheck = 5 * time.Second
 )
 
-// storage is the location of the log directories.
-type storage int
+// layout selects the nodes and the location of their log directories.
+type layout int
 
 const (
-	// inMemory keeps the machine's disk out of the measurements.
-	inMemory storage = iota
-	// onDisks gives each node a simulated disk with ext4.
+	// inMemory has three nodes, and keeps the machine's disk out of the measurements.
+	inMemory layout = iota
+	// onDisks gives each of three nodes a simulated disk with ext4.
 	onDisks
+	// securedZones has six brokers with TLS and SCRAM in three zones, and their data in memory.
+	securedZones
 )
 
 // member is a node with its host.
@@ -45,7 +48,7 @@ type member struct {
 	data string
 }
 
-// site is a cluster of three hosts under a light load.
+// site is a cluster on test hosts under a light load.
 type site struct {
 	t       *testing.T
 	network *hosts.Network
@@ -53,11 +56,19 @@ type site struct {
 	cluster *node.Cluster
 	ledger  *ledger.Ledger
 	probes  []*probe
+	// security holds the options with which the clients connect.
+	security []kgo.Opt
+	// home is the home directory of the commands. It has a saved context only in a secured site.
+	home string
+	// padding is the key of the probes' records.
+	padding []byte
 	// repairs undo the faults that are in place.
 	repairs []func()
 
 	// victim is the node with the fault. The active controller is the victim or the bystander, but never the peer.
 	victim, peer, bystander member
+	// faulty lists the nodes that the cluster may blame.
+	faulty []member
 }
 
 // role selects the victim.
@@ -69,31 +80,38 @@ const (
 )
 
 // run calls body with a new site.
-func run(t *testing.T, where storage, body func(*site)) {
+func run(t *testing.T, where layout, body func(*site)) {
 	if where == onDisks {
 		hosts.RequireDisks(t, hosts.Ext4)
 	}
 	hosts.Run(t, func(network *hosts.Network) {
-		s := &site{t: t, network: network}
+		s := &site{t: t, network: network, home: t.TempDir()}
 		s.startCluster(where)
 		s.startLoad()
 		body(s)
 	})
 }
 
-func (s *site) startCluster(where storage) {
+func (s *site) startCluster(where layout) {
 	var members []node.Member
-	for id := int32(1); id <= node.Nodes; id++ {
+	count := int32(node.Nodes)
+	if where == securedZones {
+		count *= brokersPerZone
+	}
+	for id := int32(1); id <= count; id++ {
 		m := member{id: id, host: s.network.AddHost(), data: s.t.TempDir()}
 		switch where {
 		case onDisks:
 			m.disk = m.host.AddDisk(hosts.Ext4)
 			m.data = filepath.Join(m.disk.Dir, "data")
-		case inMemory:
+		case inMemory, securedZones:
 			m.host.Run("mount", "--no-mtab", "-t", "tmpfs", "data", m.data)
 		}
 		s.members = append(s.members, m)
 		members = append(members, node.Member{Host: m.host, Data: m.data})
+	}
+	if where == securedZones {
+		s.secure(members)
 	}
 	s.cluster = node.StartOnHosts(s.t, members, node.SetFlags(
 		fmt.Sprint("leader.imbalance.check.interval.seconds=", preferredLeaderCheck.Seconds()),
@@ -104,7 +122,8 @@ func (s *site) startCluster(where storage) {
 }
 
 func (s *site) startLoad() {
-	s.ledger = ledger.Start(s.t, ledger.Options{Brokers: s.cluster.Kafka(), Slowdown: 20, Follow: true})
+	seeds := s.cluster.Kafka()[:node.Nodes] // their number is the ledger's replication factor
+	s.ledger = ledger.Start(s.t, ledger.Options{Brokers: seeds, Slowdown: 20, Follow: true, Security: s.security})
 	_, err := kadm.NewClient(s.newClient()).CreateTopic(s.t.Context(), probePartitions, node.Nodes, nil, probeTopic)
 	s.must(err)
 	s.ledger.Run(ledger.SmallRecords, ledger.SmallBatches, ledger.Transactions, ledger.Offsets)
@@ -132,9 +151,13 @@ func (s *site) must(err error) {
 	}
 }
 
-func (s *site) newClient(options ...kgo.Opt) *kgo.Client {
+func (s *site) clientOptions(options ...kgo.Opt) []kgo.Opt {
 	common := []kgo.Opt{kgo.SeedBrokers(s.cluster.Kafka()...), kgo.RecordPartitioner(kgo.ManualPartitioner())}
-	client, err := kgo.NewClient(append(common, options...)...)
+	return slices.Concat(common, s.security, options)
+}
+
+func (s *site) newClient(options ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(s.clientOptions(options...)...)
 	s.must(err)
 	s.t.Cleanup(client.Close)
 	return client
@@ -163,7 +186,7 @@ func (s *site) chooseVictim(r role) {
 			}
 			led[leader] = true
 		}
-		return wait.Expect(led[1] && led[2] && led[3], "the leaders are %v", led)
+		return wait.Expect(len(led) == len(s.members) && !led[-1], "the leaders are %v", led)
 	})
 	s.must(s.ledger.AwaitInSync())
 	active, err := node.ActiveController(s.t.Context(), client)
@@ -174,6 +197,7 @@ func (s *site) chooseVictim(r role) {
 	if r == activeController {
 		s.victim, s.bystander = s.bystander, s.victim
 	}
+	s.faulty = []member{s.victim}
 	s.t.Logf("node %d gets the fault at %s, and node %d is the active controller", s.victim.id, time.Now().UTC().Format("15:04:05.000"), active)
 }
 
@@ -190,13 +214,35 @@ func (s *site) wasDemoted(m member) bool {
 	return strings.Contains(s.cluster.Log(m.id), "broker-demoted")
 }
 
-// expectFinding runs `moldau doctor` once, and expects a text in its output.
-func (s *site) expectFinding(want string) {
-	cmd := exec.Command(node.Binary(s.t), "doctor", "--brokers", s.cluster.Seeds())
-	cmd.Env = []string{"HOME=" + s.t.TempDir()} // no saved context applies
-	out, err := cmd.CombinedOutput()
-	if !strings.Contains(string(out), want) {
-		s.t.Errorf("doctor does not report %q (%v):\n%s", want, err, out)
+// restartUnstable ends the demotions for repeated failures, which could otherwise last for minutes.
+func (s *site) restartUnstable() {
+	for _, m := range s.members {
+		log := s.cluster.Log(m.id)
+		if strings.LastIndex(log, "cause=unstable") > strings.LastIndex(log, "broker-demotion-ended") {
+			s.must(s.cluster.Stop(m.id))
+			s.must(s.cluster.Restart(m.id))
+		}
+	}
+}
+
+// command returns a command of the binary that runs in the site's home directory.
+func (s *site) command(args ...string) *exec.Cmd {
+	cmd := exec.Command(node.Binary(s.t), args...)
+	cmd.Dir = s.home
+	cmd.Env = []string{"HOME=" + s.home}
+	return cmd
+}
+
+// expectFindings runs `moldau doctor` once, and expects texts in its output.
+func (s *site) expectFindings(texts []string) {
+	args := []string{"doctor"}
+	if s.security == nil {
+		args = append(args, "--brokers", s.cluster.Seeds())
+	}
+	out, err := s.command(args...).CombinedOutput()
+	missing := slices.DeleteFunc(texts, func(text string) bool { return strings.Contains(string(out), text) })
+	if len(missing) > 0 {
+		s.t.Errorf("doctor does not report %q (%v):\n%s", missing, err, out)
 	}
 }
 

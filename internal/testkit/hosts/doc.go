@@ -8,5 +8,6 @@
 // A Host is a pair of network and mount namespaces with one address. The hosts share the machine's files. Package node
 // starts nodes and services on them. A host can also have a Disk, which can be slow or full, and can lose power.
 //
-// The tests need Linux, util-linux, iproute2 and nftables, and either root or user namespaces. Disks need root.
+// The tests need Linux, util-linux, iproute2 and nftables, and either root or user namespaces. Disks need root, and
+// delays need /dev/net/tun.
 package hosts

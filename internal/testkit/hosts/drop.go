@@ -15,6 +15,8 @@ type Traffic struct {
 	Port int
 	// NewConnections selects only the packets that open a TCP connection.
 	NewConnections bool
+	// LongerThan selects the packets with more bytes, as a link with a smaller MTU does.
+	LongerThan int
 	// Percent selects this share of the packets, at random.
 	Percent int
 	// AboveBytesPerSecond selects the packets that exceed a bandwidth. A burst may use the bytes of one second.
@@ -45,6 +47,9 @@ func (t Traffic) match() string {
 	}
 	if t.NewConnections {
 		conditions = append(conditions, "tcp flags & (syn | ack) == syn")
+	}
+	if t.LongerThan != 0 {
+		conditions = append(conditions, fmt.Sprint("meta length > ", t.LongerThan))
 	}
 	if t.Percent != 0 {
 		conditions = append(conditions, fmt.Sprint("numgen random mod 100 <= ", t.Percent-1))

@@ -89,7 +89,44 @@ func TestDrop(t *testing.T) {
 		dropByDirectionAndPort(t, network, a, b)
 		dropNewConnections(t, network, a, b)
 		dropByRate(t, network, a, b)
+		dropByLength(t, network, a, b)
 		countByDirection(t, network, network.AddHost(), network.AddHost())
+	})
+}
+
+func dropByLength(t *testing.T, network *Network, a, b *Host) {
+	f := newFlow(a, b, 30)
+	heal := network.Drop(Traffic{From: a, To: b, LongerThan: 1000})
+	f.send(2, 900)
+	f.send(3, 1100)
+	got := f.received()
+	heal()
+	if got != 2 {
+		t.Errorf("%d datagrams have arrived, want the two short ones", got)
+	}
+}
+
+// A busy machine can only lengthen a round trip, so the test has no upper limit.
+func TestDelay(t *testing.T) {
+	const roundTrip = 200 * time.Millisecond
+	t.Parallel()
+	Run(t, func(network *Network) {
+		a := network.AddHost()
+		b := network.AddHost()
+		flows := []flow{newFlow(a, b, 1), newFlow(b, a, 1)}
+		heal := network.Delay(a, b, roundTrip)
+		for i, f := range flows {
+			began := time.Now()
+			f.send(3, 1400)
+			got := f.received()
+			if got != 3 || time.Since(began) < roundTrip/2 {
+				t.Errorf("flow %d has delivered %d datagrams in %v", i, got, time.Since(began))
+			}
+		}
+		heal()
+		for _, f := range flows {
+			f.received() // the direct route works again
+		}
 	})
 }
 

@@ -252,6 +252,8 @@ func (c *Cluster) Set(id int32, flags ...string) { c.more[id] = flags }
 func (c *Cluster) identityFlags(id int32) ([]string, error) {
 	at := c.at[id]
 	switch {
+	case c.members != nil && c.members[id-1].Config != "":
+		return []string{"--config", c.members[id-1].Config}, nil
 	case !c.apart:
 		return []string{
 			"--node-id", fmt.Sprint(id), "--listen", at.kafka, "--controller-listen", at.controller, "--voters", c.voters(), "--advertise", at.kafkaReached,

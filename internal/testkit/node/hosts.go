@@ -40,9 +40,12 @@ type Member struct {
 	Binary string
 	// Data is the log directory. The default is a temporary directory.
 	Data string
+	// Config is the path of a server.properties file on the host, which sets the node's ID, roles and listeners.
+	// A member after the third requires it.
+	Config string
 }
 
-// StartOnHosts is like StartCluster, with one node for each of at most three members. Their IDs count from 1.
+// StartOnHosts is like StartCluster, with one node for each of at most six members. Their IDs count from 1.
 func StartOnHosts(t testing.TB, members []Member, flags ...string) *Cluster {
 	t.Helper()
 	return NewOnHosts(t, members, flags...).startAll()
@@ -51,8 +54,8 @@ func StartOnHosts(t testing.TB, members []Member, flags ...string) *Cluster {
 // NewOnHosts is like StartOnHosts, but starts no node.
 func NewOnHosts(t testing.TB, members []Member, flags ...string) *Cluster {
 	t.Helper()
-	if len(members) == 0 || len(members) > Nodes {
-		t.Fatalf("a cluster has 1 to %d members, not %d", Nodes, len(members))
+	if len(members) == 0 || len(members) > nodesMax {
+		t.Fatalf("a cluster has 1 to %d members, not %d", nodesMax, len(members))
 	}
 	c := &Cluster{t: t, flags: flags, members: members}
 	c.wrap = func(id int32) []string { return members[id-1].Host.Wrap() }
