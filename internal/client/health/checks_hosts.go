@@ -166,6 +166,9 @@ func (e *evaluation) avoidance(broker int32) string {
 
 func controllersUnreachable(e *evaluation) {
 	for _, l := range e.blockedListeners(func(h *healthapi.Host) []healthapi.Link { return h.Controllers }) {
+		if e.CommitsStuck && l.Node == e.Quorum.LeaderID && !l.DropsLargePackets() {
+			continue // heartbeats wait for a commit, so their timeouts prove no broken link
+		}
 		cause := l.describe("controller")
 		if e.Quorum != nil {
 			cause += fmt.Sprintf(" Node %d is the active controller.", e.Quorum.LeaderID)

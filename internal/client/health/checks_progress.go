@@ -38,7 +38,7 @@ const (
 
 func commitsStuck(e *evaluation) {
 	q := e.Quorum
-	if !e.CommitsStuck || q == nil {
+	if !e.CommitsStuck {
 		return
 	}
 	cause := fmt.Sprintf("The active controller, node %d, cannot commit, so no leader or ISR can change.", q.LeaderID)

@@ -22,9 +22,12 @@ func TestStalledWritesAndTheirRemedies(t *testing.T) {
 		want   []string // parts of the findings
 		reject string
 	}{
-		{"the controller cannot commit", func(f *Facts) { f.CommitsStuck = true }, Broken, []string{
+		{"the controller cannot commit", func(f *Facts) {
+			f.CommitsStuck = true
+			f.host(2).Controllers = toLeader("read BrokerHeartbeat response: i/o timeout")
+		}, Broken, []string{
 			"commits-stuck: The active controller, node 1, cannot commit", "links to nodes 2 and 3", "MTU",
-		}, ""},
+		}, "firewall"},
 		{"a follower stores nothing", func(f *Facts) { f.host(1).Stalls = stall(3) }, Broken, []string{
 			"writes-stalled: Broker 1 cannot commit writes to 4 partitions", "waited 7 seconds for broker 3", "MTU",
 		}, ""},

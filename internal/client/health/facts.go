@@ -25,7 +25,7 @@ type Facts struct {
 	Quorum       *admin.Quorum
 	NoController bool
 	// CommitsStuck is set if the active controller has committed none of its pending records for
-	// healthapi.StallLimit.
+	// healthapi.StallLimit. Quorum is then not nil.
 	CommitsStuck bool
 	Backup       *backupapi.Status
 	Tenants      []admin.Tenant
