@@ -114,7 +114,7 @@ func TestBrokersReportWhetherADemotedBrokerKeepsUp(t *testing.T) {
 	})
 }
 
-// With two replicas that are both required, no election and no ISR change can end the stall.
+// The properties keep elections and ISR changes from ending the stall.
 func TestLeaderReportsTheReplicaThatDelaysItsCommits(t *testing.T) {
 	withHalfBroken(t, func(c *halfBroken) {
 		c.create("t", []int32{c.b, c.a}, "min.insync.replicas=2")
@@ -135,5 +135,6 @@ func TestLeaderReportsTheReplicaThatDelaysItsCommits(t *testing.T) {
 			}
 		}
 	}, config.Property{Name: "moldau.disk.stall.ms", Value: "60000"},
+		config.Property{Name: "replica.lag.time.max.ms", Value: "60000"},
 		config.Property{Name: "moldau.demotion.enable", Value: "false"})
 }

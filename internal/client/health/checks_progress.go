@@ -17,7 +17,8 @@ func progressChecks() []check {
 			id: "commits-stuck", severity: Broken, page: "nodes", manual: manual + "#unreachable-controller",
 			when: "The active controller has pending metadata changes, and commits none for five seconds.",
 			remedy: "Check the MTU of the links between the voters, and their disks. " +
-				"Until then, stop the active controller, so that another voter takes over. The command shows the voters.",
+				"Until then, stop the active controller, so that another voter takes over. " +
+				"The command shows the voters.",
 			run: commitsStuck,
 		},
 		{
@@ -49,7 +50,7 @@ func commitsStuck(e *evaluation) {
 		}
 	}
 	if len(responding) > 0 {
-		cause += fmt.Sprintf(" Its links to %s carry heartbeats, but its records are not stored.", nameNodes(responding))
+		cause += " Its links to " + nameNodes(responding) + " carry heartbeats, but its records are not stored."
 	}
 	e.add(id(q.LeaderID), e.command("cluster quorum"), "%s", cause)
 }

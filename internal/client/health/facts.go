@@ -137,7 +137,8 @@ func isFlow(m mirrorinfo.Status) bool { return strings.Contains(m.Name, "->") }
 
 // host returns a broker's report on its links and resources, which is empty if the broker sent none.
 func (f *Facts) host(broker int32) *healthapi.Host {
-	at, found := slices.BinarySearchFunc(f.Brokers, broker, func(b Broker, id int32) int { return cmp.Compare(b.ID, id) })
+	byID := func(b Broker, id int32) int { return cmp.Compare(b.ID, id) }
+	at, found := slices.BinarySearchFunc(f.Brokers, broker, byID)
 	if !found {
 		return &healthapi.Host{}
 	}
