@@ -98,7 +98,7 @@ func faults() []fault {
 		{name: "dead-and-rtt-1s", limit: slowMajorityLimit, pattern: intermittent,
 			prepare: distant(time.Second), inject: (*site).killBystander},
 		{name: "dead-and-slow-disk", limit: slowMajorityLimit, pattern: intermittent, layout: onDisks,
-			prepare: slowDisk(500 * time.Millisecond), inject: (*site).killBystander},
+			prepare: slowDisk(flushOfSlowestSync), inject: (*site).killBystander},
 		{name: "zone-isolated", limit: detectionLimit, layout: securedZones,
 			finding: cutOff, inject: (*site).isolateZone},
 		{name: "link-10s-in-20s", limit: detectionLimit, pattern: periodic,
@@ -198,6 +198,9 @@ func (s *site) loseEverywhere(percent int) {
 	}
 }
 
+// flushOfSlowestSync gives syncs of almost a second, because a sync on ext4 waits for two or three flushes.
+const flushOfSlowestSync = 350 * time.Millisecond
+
 func slowDisk(flush time.Duration) func(*site) {
 	return func(s *site) {
 		s.victim.disk.SetFlushLatency(flush)
@@ -226,7 +229,9 @@ func unreachable(port int) func(*site) []string {
 
 func slowSync(s *site) []string { return []string{fmt.Sprintf("A sync in %s takes", s.victim.data)} }
 
-func slowRoundTrip(*site) []string { return []string{"A round trip to the nearest controller takes"} }
+func slowRoundTrip(s *site) []string {
+	return []string{fmt.Sprintf("Broker %d is demoted because of its slow network", s.victim.id)}
+}
 
 func smallMTU(*site) []string {
 	return []string{"The link seems to drop large packets", "Check the MTU"}
