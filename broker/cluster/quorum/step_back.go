@@ -21,10 +21,9 @@ const (
 	stepBackPauseLimit = time.Minute
 )
 
-// The limits of the time for which proposals may wait without any commit. The lower one covers a round trip and two
-// syncs of a second each.
+// The limits of the time for which proposals may wait without any commit, besides the followers' known delay.
 const (
-	commitTimeoutMin = 3 * time.Second
+	commitTimeoutMin = 1500 * time.Millisecond
 	commitTimeoutMax = 24 * time.Second
 )
 
@@ -49,13 +48,18 @@ type stepBack struct {
 // Small heartbeats can pass where entries do not, as with a wrong MTU.
 func (l *loop) watchCommits(now clock.Mono) {
 	o, s := l.leadership, &l.stepBack
-	if len(o.proposals) == 0 || now.Sub(o.progressAt) < s.commits.At(now) || !l.othersCanCommit() {
+	waited := now.Sub(o.progressAt)
+	if len(o.proposals) == 0 || waited < s.commits.At(now) {
+		return
+	}
+	majority, delay := l.otherResponders()
+	if !majority || waited < s.commits.At(now)+delay {
 		return
 	}
 	s.commits.Failed(now)
 	s.unfitUntil = now.Add(unfitAbstention)
 	mark.Hit("quorum.commits-stuck")
-	l.cfg.Events.Emit(CommitsStuck{Waited: now.Sub(o.progressAt)})
+	l.cfg.Events.Emit(CommitsStuck{Waited: waited})
 	l.resign()
 	l.inst.Load().transport.Abdicate(o.term)
 }
@@ -67,16 +71,19 @@ func (l *loop) noteCommit() {
 	l.leadership.progressAt = now
 }
 
-// othersCanCommit reports whether the other voters that respond are a majority by themselves.
-func (l *loop) othersCanCommit() bool {
+// otherResponders reports whether the other voters that respond are a majority by themselves, and how much longer
+// than usual the slowest may take.
+func (l *loop) otherResponders() (majority bool, delay time.Duration) {
 	others := l.otherVoters()
 	responding := 0
 	for _, voter := range others {
-		if l.inst.Load().transport.Responds(raftmeta.ServerID(voter.Node, voter.Directory)) {
+		responds, takes := l.inst.Load().transport.Responds(raftmeta.ServerID(voter.Node, voter.Directory))
+		if responds {
 			responding++
+			delay = max(delay, takes)
 		}
 	}
-	return 2*responding > len(others)+1
+	return 2*responding > len(others)+1, delay
 }
 
 // stepBackFor resigns, and transfers Raft's leadership. It resigns first, because Raft drops proposals

@@ -137,12 +137,14 @@ func (t *Transport) sendDetached(id raft.ServerID, args raft.AppendEntriesReques
 	t.stream.contacts.with(id, func(_ clock.Mono, p *contact) { p.heartbeat = nil })
 }
 
-// Responds reports whether a follower has recently responded, and is not known to have a full disk.
-func (t *Transport) Responds(id raft.ServerID) (responds bool) {
+// Responds reports whether a follower has recently responded, and is not known to have a full disk. delay is the
+// extension of its lease.
+func (t *Transport) Responds(id raft.ServerID) (responds bool, delay time.Duration) {
 	t.stream.contacts.with(id, func(now clock.Mono, p *contact) {
 		responds = !p.full && now.Sub(p.at) < 2*p.lease.At(now)
+		delay = p.lease.At(now) - p.lease.Min
 	})
-	return responds
+	return responds, delay
 }
 
 // Abdicate ends this node's leadership of a term. It sends nothing more, so its lease expires and the other voters
