@@ -84,6 +84,8 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 	}
 	ctx, stop := signal.NotifyContext(labeled, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	// After stop, a second signal kills the process. The node's request is no signal, because systemd's may follow it.
+	context.AfterFunc(ctx, stop)
 	if p.IsChild() {
 		if err := limitMemory(p.Getenv(memoryVariable)); err != nil {
 			logger.Warn("cannot set the memory limit", "error", err)
@@ -97,7 +99,7 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 			p.Exit(1)
 		}()
 	}
-	context.AfterFunc(ctx, func() { logger.Info("stopping"); stop() }) // after stop, a second signal kills the process
+	context.AfterFunc(ctx, func() { logger.Info("stopping") })
 	defer watchShutdown(ctx, sysclock.New(), p.shutdownTimeout(settings), func(timeout time.Duration) {
 		logger.Error("the service did not stop in time, and exits without completing its shutdown", "timeout", timeout)
 		logs.Close()

@@ -290,6 +290,9 @@ func (c *Supervisor) run(one *child, node *Login) error {
 	}
 	select {
 	case err = <-ended:
+		if err != nil {
+			c.log.Warn("a service did not complete its shutdown", "service", one.name, "error", err)
+		}
 	case <-time.After(stopTimeout):
 		c.log.Warn("a service did not exit in time and is being killed", "service", one.name)
 		_ = cmd.Process.Kill()
