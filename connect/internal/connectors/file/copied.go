@@ -15,7 +15,29 @@ const copyTimeout = time.Minute
 // awaitsLog reports whether a new name may be the copy that logrotate's copytruncate makes of a log that the task
 // reads. The log's follower continues in that copy, so a follower of its own would repeat the lines.
 func (c *scan) awaitsLog(name string) bool {
-	for _, log := range slices.Concat(logNames(name), c.logsWithHead(name)) {
+	if c.awaitsOneOf(name, logNames(name)) {
+		return true
+	}
+	if !c.awaitsOneOf(name, c.logsWithHead(name)) {
+		return false
+	}
+	since, isKnown := c.twinsBefore[name]
+	if !isKnown {
+		since = c.scanned
+	}
+	c.twins[name] = since
+	return c.scanned.Sub(since) < twinWait+time.Duration(c.listed[name].Size()/copyRateMin)*time.Second
+}
+
+// A file whose name does not suggest a copy waits only as long as a slow copy of its size would take. It may be a
+// second log with the same lines, which looks like a copy for as long as it is written.
+const (
+	twinWait    = 5 * time.Second
+	copyRateMin = 4 << 20 // bytes per second
+)
+
+func (c *scan) awaitsOneOf(name string, logs []string) bool {
+	for _, log := range logs {
 		f := c.files[log]
 		if f == nil || f.renamed || log == name {
 			continue

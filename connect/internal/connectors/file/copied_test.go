@@ -1,9 +1,13 @@
 package file_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/moldau/moldau/connect/sdk"
 )
 
 // TestCopyTruncate follows logrotate's copytruncate with a pattern that also matches the copies. The steps are those
@@ -59,6 +63,29 @@ func TestOldCopyIsRead(t *testing.T) {
 	once(b)
 	change(t, dir, "a.log.1<1\n", 2)
 	got := once(b)
+	if got != `"1"` {
+		t.Errorf("got %s", got)
+	}
+}
+
+// A second log that receives the same lines always looks like a copy that is being written.
+func TestLogWithSameLinesIsRead(t *testing.T) {
+	dir := t.TempDir()
+	change(t, dir, "all.log<1\n", 0)
+	b := bench(t, dir)
+	var elapsed time.Duration
+	open := b.Connector.OpenSource
+	b.Connector.OpenSource = func(ctx context.Context, task *sdk.Task) (sdk.SourceTask, error) {
+		task.Now = func() time.Time { return time.Now().Add(elapsed) }
+		return open(ctx, task)
+	}
+	s := b.Open()
+	defer s.Close()
+	drain(s)
+	change(t, dir, "web.log<1\n", 0)
+	got := drain(s)
+	elapsed = 6 * time.Second
+	got += drain(s)
 	if got != `"1"` {
 		t.Errorf("got %s", got)
 	}

@@ -32,6 +32,8 @@ type scan struct {
 	identities map[int64][]identity // of the files in the listed directories, by inode; filled on demand
 	// byHead holds the names of the followers by the size and the checksum of their heads. It is filled on demand.
 	byHead map[int64]map[uint32][]string
+	// twinsBefore holds the twins of the previous scan.
+	twinsBefore map[string]time.Time
 }
 
 // scan assigns a follower to each file and fills the queue. It returns records that only store
@@ -39,6 +41,7 @@ type scan struct {
 func (s *source) scan() ([]sdk.Record, error) {
 	c := &scan{source: s, listed: map[string]os.FileInfo{}, others: map[string][]string{}}
 	s.scanned = s.task.Now()
+	c.twinsBefore, s.twins = s.twins, map[string]time.Time{}
 	if err := c.list(); err != nil {
 		return nil, err
 	}

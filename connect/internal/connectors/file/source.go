@@ -104,6 +104,8 @@ type source struct {
 
 	identified bool // the last poll has returned the first offsets of files
 
+	twins map[string]time.Time // when each file began to wait because it has the first bytes of a log
+
 	foreign   map[string][]foreignOffset // by file name
 	inherited bool                       // a scan has considered all foreign offsets
 	obsolete  []sdk.Record               // deletions of the foreign offsets that this host has inherited
