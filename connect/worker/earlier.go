@@ -59,13 +59,17 @@ func (s *sourceRun) hasHadRecords(ctx context.Context, topic string) (found bool
 
 // unroutedTopics implements sdk.Task.UsedTopics.
 func (s *sourceRun) unroutedTopics() []string {
-	mayRoute := func(name string) bool {
-		return !strings.Contains(s.plan.raw["transforms."+name+".type"], "ExtractNew")
-	}
-	if s.UsedTopics == nil || slices.ContainsFunc(s.plan.Common.List("transforms"), mayRoute) {
+	routes := func(name string) bool { return mayRoute(s.plan.raw, name) }
+	if s.UsedTopics == nil || slices.ContainsFunc(s.plan.Common.List("transforms"), routes) {
 		return nil
 	}
 	return s.UsedTopics(s.id.Connector)
+}
+
+// mayRoute reports whether a transform may change the topic of a record.
+func mayRoute(config map[string]string, transform string) bool {
+	prefix := "transforms." + transform
+	return !strings.Contains(config[prefix+".type"], "ExtractNew") || config[prefix+".route.by.field"] != ""
 }
 
 func (s *sourceRun) hasUsed(connector, topic string) bool {

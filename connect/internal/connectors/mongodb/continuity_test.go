@@ -104,6 +104,25 @@ func resetOffsets(d *database) {
 	d.run(`{drop: "c"}`)
 	clear(b.Offsets)
 	d.expect(catchUp(b), "truncate")
+
+	d.insert("a b", "{_id: 1}")
+	delivered = catchUp(b)
+	b.Config["collection.exclude.list"] = `.*\.a b` // the name in its topic is not excluded
+	clear(b.Offsets)
+	d.expect(catchUp(b), "")
+
+	b = d.native("startup.mode=copy_existing", "topic.suffix=v1")
+	delivered, open = catchUp(b), b.Connector.OpenSource
+	b.Connector.OpenSource = func(ctx context.Context, task *sdk.Task) (sdk.SourceTask, error) {
+		task.EarlierRecords, task.UsedTopics = conntest.EarlierRecords(&delivered), conntest.UsedTopics(&delivered)
+		return open(ctx, task)
+	}
+	d.run(`{drop: "a b"}`)
+	clear(b.Offsets)
+	truncates := catchUp(b)
+	if len(truncates) != 1 || truncates[0].Truncate == nil || truncates[0].Topic != "removed.a_b.v1" {
+		d.Errorf("got %+v", truncates)
+	}
 }
 
 func renames(d *database) {

@@ -76,8 +76,12 @@ func (p *snapshot) replace() (out []sdk.Record, err error) {
 	if p.resumed != nil {
 		return out, nil
 	}
+	all, err := p.server.listTables(func(ddl.Name) bool { return true }) // the topic of an excluded a$b ends in a_b
+	if err != nil {
+		return nil, err
+	}
 	present := map[string]bool{}
-	for _, o := range p.catalog {
+	for _, o := range all {
 		present[p.topic(o.name)] = true
 	}
 	return debezium.AppendRemoved(p.life, p.Task, out, present, func(database, table string) ([]sdk.Record, error) {

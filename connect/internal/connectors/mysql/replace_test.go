@@ -24,6 +24,13 @@ func testResetOffsets(d *database) {
 	clear(c.Offsets)
 	c.restart()
 	c.expect("t t null")
+
+	d.exec("CREATE TABLE `a$b` (id int PRIMARY KEY)", "INSERT INTO `a$b` VALUES (1)")
+	c.expect(`a_b c {"id":1}`)
+	c.Config["table.exclude.list"] = `.*\.a\$b` // the name in its topic is not excluded
+	clear(c.Offsets)
+	c.restart()
+	c.expect("t t null")
 }
 
 // verifyInserts is like verify for a table with one column and no key, from which no row is deleted.

@@ -255,7 +255,10 @@ func (f *envelopes) appendDrop(out []sdk.Record, e *event) []sdk.Record {
 	return append(out, debezium.Truncate(f.record(c, "t", "false", bson.Value{}, e), c.key))
 }
 
-func (f *envelopes) topicOf(namespace string) string { return f.collection(namespace).topic }
+func (f *envelopes) topicOf(namespace string) string {
+	database, name := client.SplitNamespace(namespace)
+	return debezium.Topic(f.Config, database, name)
+}
 
 func (f *envelopes) appendEvent(ctx context.Context, out []sdk.Record, e *event) ([]sdk.Record, error) {
 	var op any

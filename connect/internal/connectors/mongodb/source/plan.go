@@ -47,7 +47,7 @@ type format interface {
 	wantsCopy(namespace string) bool
 	// captures reports whether the connector delivers the changes of a collection.
 	captures(namespace string) bool
-	// topicOf returns the topic of a captured collection.
+	// topicOf returns the topic of a collection.
 	topicOf(namespace string) string
 	// limitsCopy reports whether the initial copy may omit documents that the stream has delivered.
 	limitsCopy(namespace string) bool

@@ -95,14 +95,31 @@ func (t *task) replaceEarlier(ctx context.Context) (out []sdk.Record, err error)
 			return nil, err
 		}
 	}
-	present := map[string]bool{}
-	for _, name := range names {
-		present[t.topicOf(name)] = true
-	}
-	out, err = debezium.AppendRemoved(ctx, t.Task, out, present, func(database, name string) ([]sdk.Record, error) {
-		events, _, err := t.appendTruncate(ctx, nil, database+"."+name, t.at.token)
-		return events, err
-	})
+	out, err = t.appendRemoved(ctx, out)
 	t.fresh = err != nil
 	return out, err
+}
+
+// appendRemoved appends the truncates for the topics of the collections that no longer exist.
+func (t *task) appendRemoved(ctx context.Context, out []sdk.Record) ([]sdk.Record, error) {
+	// Excluded collections count too, because the topic of "a b" ends in a_b.
+	all, err := t.collections(ctx, t.conn, func(string) bool { return true }, nil)
+	if err != nil {
+		return nil, err
+	}
+	present := map[string]bool{}
+	for _, namespace := range all {
+		present[t.topicOf(namespace)] = true
+	}
+	return debezium.AppendRemoved(ctx, t.Task, out, present, func(database, name string) ([]sdk.Record, error) {
+		events, truncated, err := t.appendTruncate(ctx, nil, database+"."+name, t.at.token)
+		if !truncated {
+			return nil, err
+		}
+		_, err = t.conn.Run(ctx, database, bson.D("find", name, "limit", 1, "singleBatch", true))
+		if client.Code(err) == client.Unauthorized { // the listing omits what the user may not read
+			return nil, nil
+		}
+		return events, err
+	})
 }
