@@ -85,6 +85,25 @@ func TestBigQueryLongRunningTask(t *testing.T) {
 	s.expect(t, "t", "id", numbers(8)...)
 }
 
+// Each new task gets the records from the committed offset, which is that of its first record.
+func TestBigQueryExpiredStream(t *testing.T) {
+	s, fake := bigQuery(t)
+	fake.SetLag(0)
+	idle, records := s.open(t, ""), numbered("t", 4)
+	check(t, deliver(t.Context(), idle, records[:1]))
+	fake.ExpireStreams()
+	check(t, deliver(t.Context(), idle, records[1:2]))
+	fake.ExpireStreams()
+	check(t, deliver(t.Context(), s.open(t, ""), records[2:3]))
+	fake.ExpireStreams()
+	for range 2 { // a restart does not end the stop
+		wantError(t, deliver(t.Context(), s.open(t, ""), records[2:]), "offsets 2 to 2 of t-0")
+	}
+	s.expect(t, "t", "id", numbers(3)...)
+	check(t, deliver(t.Context(), s.open(t, "repeatUnverifiedRows=true"), records[2:]))
+	s.expect(t, "t", "id", "0", "1", "2", "2", "3")
+}
+
 func TestBigQueryExistingTable(t *testing.T) {
 	s, fake := bigQuery(t)
 	fake.Create(t, `{"tableReference":{"tableId":"t"},"schema":{"fields":[{"name":"ID","type":"INTEGER","mode":"REQUIRED","policyTags":{"names":["secret"]}},

@@ -42,6 +42,8 @@ func connectionKeys() []sdk.Key {
 		{Name: "bigQueryEndpoint", Default: "https://bigquery.googleapis.com", Check: hosted.CheckURL, Group: group, Doc: "The URL of the REST API."},
 		{Name: "storageWriteEndpoint", Default: "https://bigquerystorage.googleapis.com", Check: hosted.CheckURL, Group: group, Doc: "The URL of the Storage Write API."},
 		{Name: "journalTable", Default: "_moldau_journal", Check: matches(`^\w+$`, "a table name"), Group: group, Doc: "The table in the default dataset in which the connector notes the records that it has written. The connector creates it."},
+		{Name: repeatKey, Type: sdk.Bool, Default: "false", Group: "Retries",
+			Doc: "Whether to repeat an interrupted request whose write stream has expired, instead of failing."},
 		{Name: "bigQueryRetry", Type: sdk.Number, Default: "5", Min: 0, Max: 1 << 20, Group: "Retries", Doc: "The maximum number of times to repeat an append request before the worker retries the batch."},
 		{Name: "bigQueryRetryWait", Type: sdk.Long, Default: "1000", Min: 0, Max: 1 << 31, Group: "Retries", Doc: "The time to wait before the first repetition, in milliseconds. The time doubles with each repetition."},
 		{Name: "requestTimeoutMs", Type: sdk.Long, Default: "120000", Min: 1, Max: 1 << 31, Group: "Retries", Doc: "The maximum duration of a request, in milliseconds."},

@@ -41,6 +41,8 @@ type lane struct {
 	// unsettled is the size of the announced batch while its outcome is unknown. Only the identical
 	// batch may follow, because BigQuery recognizes a repetition by its offset alone.
 	unsettled int
+	repeated  bool   // the announced batch has been sent before
+	refused   string // the last stream that had expired before its announced batch was sent
 
 	rejected  []int64 // see entry.Rejected
 	delivered int64   // the offset after the last record that the task has received
@@ -83,7 +85,7 @@ func (l *lane) batch() (rows []row, defaults []string) {
 func (l *lane) announce() entry {
 	l.step++
 	batch, _ := l.batch()
-	l.unsettled = len(batch)
+	l.repeated, l.unsettled = l.unsettled > 0, len(batch)
 	return entry{
 		route: l.name, stream: l.stream, step: l.step, Rejected: l.rejected,
 		Rows: l.offset + int64(len(batch)), Before: l.written, After: batch[len(batch)-1].position,

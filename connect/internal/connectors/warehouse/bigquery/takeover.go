@@ -38,9 +38,12 @@ func (s *sink) takeOver(ctx context.Context, lanes []*lane) error {
 	if err != nil {
 		return err
 	}
-	counts, err := s.fence(ctx, entries)
+	counts, expired, err := s.fence(ctx, entries)
 	if err == nil && len(counts) > 0 { // the previous owners may have continued until they were fenced
 		entries, err = s.readJournal(ctx, routes, own)
+	}
+	if err == nil && !s.Config.Bool(repeatKey) {
+		err = checkExpired(lanes, entries, expired)
 	}
 	if err != nil {
 		return err
@@ -112,9 +115,10 @@ func (s *sink) readJournal(ctx context.Context, routes []string, own map[string]
 // unknownRows is the row count of a stream that has expired.
 const unknownRows = -1
 
-// fence finalizes the streams that are not known to be final, and returns their row counts.
-func (s *sink) fence(ctx context.Context, entries []entry) (map[string]int64, error) {
-	counts := map[string]int64{}
+// fence finalizes the streams that are not known to be final, and returns their row counts. expired holds those that
+// no longer exist.
+func (s *sink) fence(ctx context.Context, entries []entry) (counts map[string]int64, expired []string, _ error) {
+	counts = map[string]int64{}
 	for _, e := range entries {
 		if e.step == finalStep || strings.HasPrefix(e.stream, upsertPrefix) {
 			continue
@@ -123,15 +127,44 @@ func (s *sink) fence(ctx context.Context, entries []entry) (map[string]int64, er
 			counts[e.stream], err = s.api.finalize(ctx, e.stream)
 			return err
 		})
+		if isGone(err) {
+			expired = append(expired, e.stream)
+		}
 		if isGone(err) || storageCode(err) == streamFinalized || hosted.AsStatus(err).Code == hosted.InvalidArgument {
-			s.Logger.Warn("the row count of a write stream is unavailable; its last rows are written twice if their offsets were not committed", "stream", e.stream, "error", err)
+			s.Logger.Warn("the row count of a write stream is unavailable", "stream", e.stream, "error", err)
 			counts[e.stream], err = unknownRows, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("cannot finalize the write stream %s: %w", e.stream, err)
+			return nil, nil, fmt.Errorf("cannot finalize the write stream %s: %w", e.stream, err)
 		}
 	}
-	return counts, nil
+	return counts, expired, nil
+}
+
+const repeatKey = "repeatUnverifiedRows"
+
+// checkExpired returns an error if a lane is about to write the records of a request that an expired stream may have
+// received.
+func checkExpired(lanes []*lane, entries []entry, expired []string) error {
+	var unverified []string
+	for _, e := range entries {
+		i := slices.IndexFunc(lanes, func(l *lane) bool { return l.name == e.route })
+		if i < 0 || e.step == finalStep || !slices.Contains(expired, e.stream) || e.stream == lanes[i].refused {
+			continue
+		}
+		l := lanes[i]
+		first := tabular.PositionOf(&l.rows[0].record)
+		if first.Next <= e.After.Next && first.Compare(e.After) <= 0 { // a recreated topic has newer records
+			unverified = append(unverified, fmt.Sprintf("offsets %d to %d of %s-%d in table %s",
+				max(e.Before.Next, first.Next-1), e.After.Next-1, l.From.Topic, l.From.Partition, l.Table))
+		}
+	}
+	if len(unverified) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the write stream of an interrupted request has expired, so BigQuery may already have the %s. "+
+		"Look for those rows. If they exist, delete them. Then set %s=true until the task has passed them",
+		strings.Join(unverified, ", and the "), repeatKey)
 }
 
 // settle sets Before to the final position in the entries of the finalized streams, and returns

@@ -114,6 +114,9 @@ func (s *sink) conclude(ctx context.Context, l *lane, err error) error {
 		return s.rejectRows(ctx, l, rejected)
 	}
 	s.tables.Forget(l.Table)
+	if isGone(err) && !l.repeated {
+		l.refused = l.stream
+	}
 	unusable := isGone(err) || storageCode(err) == streamFinalized || hosted.AsStatus(err).Code == hosted.OutOfRange
 	if !s.upserts && (unusable || !sdk.IsRetriable(err)) { // new streams have a quota, so throttling keeps the stream
 		l.abandon()
