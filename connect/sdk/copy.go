@@ -71,4 +71,6 @@ type Copy struct {
 	TruncatesEnabled bool
 	// IgnoresTombstones means that only a delete event deletes a row.
 	IgnoresTombstones bool
+	// AppliesPartial means that the sink writes only the changed fields of a record with PartialHeader.
+	AppliesPartial bool
 }

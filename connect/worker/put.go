@@ -157,6 +157,9 @@ func (s *sinkRun) convert(ctx context.Context, all []*kgo.Record) (out []sdk.Rec
 		} else if failed == nil {
 			stage = "TRANSFORMATION"
 			keep, failed = s.chain.Apply(r)
+			if keep && failed == nil {
+				stage, failed = "TASK_PUT", s.checkPartial(r)
+			}
 		}
 		switch {
 		case failed != nil:

@@ -200,7 +200,7 @@ func TestSalesforceChangeEvents(t *testing.T) {
 func TestSalesforceUnchangedFields(t *testing.T) {
 	t.Parallel()
 	for class, want := range map[string]string{
-		"salesforce-cdc-source": "a,n0 b,n0", "io.confluent.salesforce.SalesforceCdcSourceConnector": "a, b,",
+		"salesforce-cdc-source": "a,n0 b,n0 0", "io.confluent.salesforce.SalesforceCdcSourceConnector": "a, b, 1",
 	} {
 		f := fakesalesforce.Start(t)
 		ids := createContacts(f, 1)
@@ -211,7 +211,8 @@ func TestSalesforceUnchangedFields(t *testing.T) {
 		awaitPosition(f, s)
 		f.Change("UPDATE", fakes.Row{"FirstName": "a"}, ids...)
 		f.Change("UPDATE", fakes.Row{"FirstName": "b"}, ids...)
-		expect(t, show(s.Read(2), "FirstName", "LastName"), want)
+		updates := s.Read(2)
+		expect(t, fmt.Sprint(show(updates, "FirstName", "LastName"), " ", len(updates[0].Headers)), want)
 		s.Close()
 	}
 }

@@ -130,7 +130,7 @@ func (s *eventSource) changes(ctx context.Context, f *format, o *object, body ma
 	if err != nil {
 		return nil, err
 	}
-	eventType, reread := updated, diffs
+	eventType, reread, isPartial := updated, diffs, false
 	switch strings.TrimPrefix(kind, "GAP_") {
 	case "CREATE", "UNDELETE":
 		eventType = created
@@ -142,6 +142,8 @@ func (s *eventSource) changes(ctx context.Context, f *format, o *object, body ma
 		reread = o.columns()
 	case eventType == updated && s.Config.Bool(fullRecordKey):
 		reread = lacking(o, values, diffs)
+	case eventType == updated:
+		isPartial = true
 	}
 	current, err := s.api.retrieve(ctx, o, ids, reread)
 	if err != nil {
@@ -154,6 +156,9 @@ func (s *eventSource) changes(ctx context.Context, f *format, o *object, body ma
 		}
 		own["Id"] = id
 		r := o.record(s.Config, own, changeEventName(o.Name), eventType)
+		if isPartial {
+			r.Headers = append(r.Headers, sdk.Header{Name: sdk.PartialHeader})
+		}
 		if len(reread) > 0 && current[i] == nil {
 			s.Skip(r, "the event has no values for "+id+", and that record is deleted or not visible to the user")
 			continue

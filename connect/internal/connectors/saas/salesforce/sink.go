@@ -33,7 +33,7 @@ type sink struct {
 }
 
 func copyOf(c *sdk.Config, _ string) sdk.Copy {
-	return sdk.Copy{Mode: sdk.Upserts, Name: "the object " + c.Text(objectKey)}
+	return sdk.Copy{Mode: sdk.Upserts, Name: "the object " + c.Text(objectKey), AppliesPartial: true}
 }
 
 func checkSink(ctx context.Context, c *sdk.Config) []sdk.Problem {
