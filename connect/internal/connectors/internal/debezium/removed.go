@@ -27,8 +27,8 @@ func AppendRemoved(
 		out, err = AppendReplacement(ctx, t, out, topic, func() ([]sdk.Record, error) {
 			events, err := truncate(space, table)
 			for _, event := range events {
-				// The name may also be that of another table under an earlier, longer prefix.
-				event.Truncate.Shared = event.Truncate.Shared || strings.Contains(table, names.delimiter)
+				// Only the name shows the table. An earlier transform or prefix may have given it to other rows.
+				event.Truncate.Shared = true
 				if event.Truncate.Key.Value == nil { // a compacted topic needs a key, and its columns are unknown
 					key := &sdk.Schema{Type: sdk.Object, Name: topic + ".Key"}
 					event.Truncate.Key = sdk.Data{Schema: key, Value: &sdk.Struct{Schema: key}}

@@ -32,7 +32,7 @@ func TestAppendRemoved(t *testing.T) {
 	for _, r := range out {
 		got += fmt.Sprintf("%s shared=%t;", r.Topic, r.Truncate.Shared)
 	}
-	if err != nil || got != "shop.public.gone shared=false;shop.eu.public.t shared=true;" {
+	if err != nil || got != "shop.public.gone shared=true;shop.eu.public.t shared=true;" {
 		t.Errorf("got %s, %v", got, err)
 	}
 }
