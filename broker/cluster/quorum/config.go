@@ -31,6 +31,7 @@ const (
 	observerExpiry    = 5 * time.Minute  // an observer that stops fetching is dropped after this time
 	stopWaitMax       = time.Second      // how long a clean stop waits for in-flight work
 	progressMax       = 64               // current and former voters whose log ends are tracked
+	stallLimitMax     = 3 * time.Second  // the limit up to which StallLimit adapts
 	snapshotRetry     = time.Second      // delay after a failed snapshot
 )
 

@@ -48,6 +48,9 @@ type loop struct {
 	compactBytes   int64      // the store's CompactBytes in this tick
 	snapshotAt     clock.Mono // when the last snapshot finished or the loop started
 	stalled        bool
+	// stallLimit grows on a slow disk, which a majority may need.
+	stallLimit patience.Timeout
+	storeBusy  time.Duration // the age of the store's call at the last tick
 
 	stop     *stopping
 	stopTill clock.Mono
@@ -61,6 +64,7 @@ func newLoop(q *Quorum) *loop {
 		observers: map[observerKey]observer{}, clocks: clocks{own: middle.NewWatch(q.cfg.ClockDifferenceMax)},
 		voterLinks: voterLinks{addresses: map[int32]string{}, reports: map[int32]receivedReport{}},
 		contacts:   peerhealth.Contacts{Gap: q.cfg.Machine.SessionTimeout},
+		stallLimit: patience.Timeout{Min: q.cfg.StallLimit, Max: stallLimitMax},
 		stepBack:   stepBack{commits: patience.Timeout{Min: commitTimeoutMin, Max: commitTimeoutMax}},
 	}
 }
@@ -272,7 +276,12 @@ func (l *loop) tick() time.Duration {
 // watchStore closes Raft's connections and resigns while a store call hangs, so that another voter
 // can lead. A single voter stays active, because no other node could take over.
 func (l *loop) watchStore() {
-	stalled := l.cfg.Store.Guard().Busy() > l.cfg.StallLimit
+	now, busy := l.cfg.Clock.Mono(), l.cfg.Store.Guard().Busy()
+	if busy < l.storeBusy { // a call has returned
+		l.stallLimit.Observe(now, l.storeBusy)
+	}
+	l.storeBusy = busy
+	stalled := busy > l.stallLimit.At(now)
 	if stalled == l.stalled {
 		return
 	}
