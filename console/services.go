@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"net/http/httputil"
 	"slices"
@@ -89,7 +88,7 @@ func proxyTo(s *sibling.Service) http.Handler {
 			}
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			service.Refuse(w, http.StatusBadGateway, http.StatusBadGateway, fmt.Sprintf("cannot reach %s: %v", s, err))
+			service.Refuse(w, http.StatusBadGateway, http.StatusBadGateway, api.Unreachable(s, err))
 		},
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
@@ -104,17 +103,19 @@ type API struct {
 	facts     factCache
 	mover     mover
 	presences presenceCache
+	repeats   repeats
 	mux       *http.ServeMux
 }
 
 // New returns an API for the given configuration.
 func New(c Config) *API {
 	a := &API{Config: c, mux: http.NewServeMux()}
+	a.repeats.process, a.repeats.writes = c.Clock.Wall(), map[writeID]*write{}
 	a.routes()
 	return a
 }
 
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.mux.ServeHTTP(w, r) }
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.repeats.serve(w, r, a.mux) }
 
 const at = "/api/clusters/{cluster}"
 
@@ -276,7 +277,7 @@ func (a *API) read(path string, f func(*request) (any, error)) {
 		if err == nil {
 			result, err = f(req)
 		}
-		reply(w, result, err)
+		reply(w, result, req.explain(err))
 	})
 }
 
@@ -294,7 +295,7 @@ func (a *API) change(pattern, did string, f func(*request) (any, error)) {
 			result, err = f(req)
 		}
 		a.logChange(req, did, err)
-		reply(w, result, err)
+		reply(w, result, req.explain(err))
 	})
 }
 
@@ -327,7 +328,7 @@ func (a *API) stream(pattern, did string, f func(*request, *lines) error) {
 			return
 		}
 		out := &lines{w: w, control: http.NewResponseController(w), clock: a.Clock}
-		err = f(req, out)
+		err = req.explain(f(req, out))
 		if did != "" {
 			a.logChange(req, did, err)
 		}
@@ -447,56 +448,16 @@ func reply(w http.ResponseWriter, result any, err error) {
 	w.Header().Set("Cache-Control", "no-store")
 	if err != nil {
 		w.WriteHeader(status(err))
-		result = map[string]string{"error": errorText(err)}
+		outdated, _ := errors.AsType[conflict](err)
+		result = struct {
+			Error    string       `json:"error"`
+			Conflict []difference `json:"conflict,omitempty"`
+		}{errorText(err), outdated.differences}
 	}
 	if result == nil {
 		result = struct{}{}
 	}
 	_ = json.NewEncoder(w).Encode(result) // fails only if the client has disconnected
-}
-
-func status(err error) int {
-	var p httpError
-	var code *kerr.Error
-	switch {
-	case errors.As(err, &p):
-		return p.status
-	case errors.Is(err, admin.ErrGroupNotEmpty), errors.Is(err, admin.ErrTenantACL):
-		return http.StatusConflict
-	case !errors.As(admin.FirstFailure(err), &code):
-		return service.StatusOf(err, http.StatusBadGateway)
-	}
-	switch code {
-	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed:
-		return http.StatusForbidden
-	case kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound:
-		return http.StatusNotFound
-	case kerr.TopicAlreadyExists, kerr.NonEmptyGroup, kerr.ReassignmentInProgress:
-		return http.StatusConflict
-	}
-	if code.Retriable {
-		return http.StatusServiceUnavailable
-	}
-	return http.StatusBadRequest
-}
-
-// errorText returns the message that users see for err.
-func errorText(err error) string {
-	var rejected *admin.Error
-	var code *kerr.Error
-	switch {
-	case err == nil:
-		return ""
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, admin.ErrTimeout):
-		return "the request to the cluster timed out"
-	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return "access denied: " + err.Error()
-	case errors.As(err, &code) && err.Error() == code.Error():
-		return code.Description + " (" + code.Message + ")"
-	case errors.As(err, &rejected) && err.Error() == rejected.Error():
-		return rejected.Message
-	}
-	return err.Error()
 }
 
 // body decodes the JSON body of a request.
@@ -506,7 +467,7 @@ func body(r *request, into any) error {
 		err = service.DecodeBody(data, into, service.KnownMembers)
 	}
 	if err != nil {
-		return httpError{service.StatusOf(err, http.StatusBadRequest), "invalid request: " + err.Error()}
+		return httpError{service.StatusOf(err, http.StatusBadRequest), invalidBody(err)}
 	}
 	return nil
 }

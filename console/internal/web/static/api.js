@@ -7,14 +7,26 @@ const jsonHeaders = { ...pageHeaders, 'Content-Type': 'application/json' };
 /** The name that the API reports for an unauthenticated user. */
 export const anonymous = 'anybody';
 
+/** @typedef {{name: string, seen: string, current: string}} Difference */
+
 /** A failed request. The status is 0 if the server is unreachable. */
 export class ApiError extends Error {
-  /** @param {number} status @param {string} text */
-  constructor(status, text) {
+  /**
+   * @param {number} status @param {string} text
+   * @param {Difference[]} [conflict] The values that have changed since the user saw them.
+   */
+  constructor(status, text, conflict = []) {
     super(text);
     this.status = status;
+    this.conflict = conflict;
   }
 }
+
+const unreachable = 'Cannot reach the console server. Check that it is running.';
+const unanswered = 'The console server did not respond, so the change may or may not have been applied. '
+  + 'Check that the server is running, and submit again. The change will not be applied twice.';
+const interrupted = 'The connection to the console server ended early. Check that it is running, and try again.';
+const foreign = 'The response did not come from the console. Check the proxy in front of it, and reload the page.';
 
 /**
  * Converts an error response to an ApiError.
@@ -22,13 +34,89 @@ export class ApiError extends Error {
  */
 async function errorOf(response) {
   if (response.status === 401) dispatchEvent(new Event('signed-out'));
-  let text = `${response.status} ${response.statusText}`;
+  /** @type {{error?: string, message?: string, conflict?: Difference[]} | null} */
+  const body = await response.json().catch(() => null);
+  const fallback = `The request failed with HTTP status ${response.status}. `
+    + 'Check that the console and its services are running, and try again.';
+  return new ApiError(response.status, body?.error ?? body?.message ?? fallback, body?.conflict);
+}
+
+/**
+ * Reports whether a request changes something. Previews and validations do not.
+ * @param {string} method @param {string} path
+ */
+export const isWrite = (method, path) => (
+  method !== 'GET' && !/[?&]dry=|\/config\/validate$|\/registry\/compatibility\//.test(path));
+
+/** The console's position in its writes, from the latest response. See console/api/repeats.go. */
+let position = '';
+
+/**
+ * The latest write, if its response is missing. The same request is then a retry, and gets the same ID.
+ * @type {{method: string, path: string, body: unknown, id: string, position: string} | null}
+ */
+let unconfirmed = null;
+
+/**
+ * Reports whether a write to a path has lost its response. A check before its retry would find its own effect.
+ * @param {string} path The end of the path.
+ */
+export const isUnconfirmed = (path) => unconfirmed?.path.endsWith(path) ?? false;
+
+/**
+ * Returns the headers with which the console applies a write only once.
+ * @param {string} method @param {string} path @param {unknown} body
+ * @returns {Record<string, string>}
+ */
+function identify(method, path, body) {
+  dispatchEvent(new Event('writing'));
+  if (unconfirmed?.method === method && unconfirmed.path === path && unconfirmed.body === body) {
+    return { 'Idempotency-Key': unconfirmed.id, 'Moldau-Retry-After-Writes': unconfirmed.position };
+  }
+  const id = crypto.getRandomValues(new Uint32Array(4)).join('-'); // randomUUID requires HTTPS.
+  unconfirmed = { method, path, body, id, position };
+  return { 'Idempotency-Key': id };
+}
+
+/**
+ * Sends a request and reads its successful response. All requests of the pages pass through here.
+ * @template T
+ * @param {string} method @param {string} path @param {unknown} content @param {AbortSignal | undefined} signal
+ * @param {(response: Response) => Promise<T>} read
+ */
+async function exchange(method, path, content, signal, read) {
+  const isRaw = content === undefined || typeof content === 'string' || content instanceof Blob;
+  const body = isRaw ? content : JSON.stringify(content), writes = isWrite(method, path);
+  /** @type {Record<string, string>} */
+  const headers = { ...(body === undefined ? pageHeaders : jsonHeaders), ...(writes && identify(method, path, body)) };
+  const confirm = () => {
+    if (unconfirmed?.id === headers['Idempotency-Key']) unconfirmed = null;
+  };
+  let response, result;
   try {
-    /** @type {{error?: string, message?: string}} */
-    const body = await response.json();
-    text = body.error ?? body.message ?? text;
-  } catch { /* The body is not JSON, so report the status. */ }
-  return new ApiError(response.status, text);
+    response = await fetch(path, { method, signal, headers, body });
+    if (response.ok) result = await read(response);
+  } catch (err) {
+    if (!signal?.aborted) throw new ApiError(0, writes ? unanswered : unreachable);
+    confirm(); // The user has stopped it, so the same request is a new one.
+    throw err;
+  }
+  const isOwn = response.headers.has('Moldau-Writes');
+  position = response.headers.get('Moldau-Writes') ?? position;
+  if (writes && !isOwn && [502, 504].includes(response.status)) throw new ApiError(response.status, unanswered);
+  if (isOwn || response.ok) confirm();
+  if (!response.ok) throw await errorOf(response);
+  if (response.headers.has('Moldau-Replayed')) dispatchEvent(new Event('replayed'));
+  return /** @type {T} */ (result);
+}
+
+/** @param {string} text */
+function parse(text) {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new ApiError(502, foreign);
+  }
 }
 
 /**
@@ -41,21 +129,7 @@ async function errorOf(response) {
  * @returns {Promise<T>}
  */
 export async function request(method, path, body, signal) {
-  /** @type {RequestInit} */
-  const init = { method, signal, headers: pageHeaders };
-  if (body !== undefined) {
-    init.headers = jsonHeaders;
-    init.body = typeof body === 'string' || body instanceof Blob ? body : JSON.stringify(body);
-  }
-  let response;
-  try {
-    response = await fetch(path, init);
-  } catch (err) {
-    if (signal?.aborted) throw err;
-    throw new ApiError(0, 'Cannot reach the console server. Check that it is running.');
-  }
-  if (!response.ok) throw await errorOf(response);
-  return JSON.parse(await response.text() || 'null');
+  return parse(await exchange(method, path, body, signal, (response) => response.text()) || 'null');
 }
 
 /**
@@ -67,18 +141,20 @@ export async function request(method, path, body, signal) {
  * @param {object} [body] With a body, the request is a POST.
  */
 export async function stream(path, signal, onLine, body) {
-  const response = await fetch(path, body === undefined ? { signal, headers: pageHeaders } : { signal, method: 'POST', headers: jsonHeaders, body: JSON.stringify(body) });
-  if (!response.ok || !response.body) throw await errorOf(response);
-  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  const bytes = await exchange(body === undefined ? 'GET' : 'POST', path, body, signal, async (r) => r.body);
+  if (!bytes) return;
+  const reader = bytes.pipeThrough(new TextDecoderStream()).getReader();
   let rest = '';
   for (;;) {
-    const { done, value } = await reader.read();
+    const { done, value } = await reader.read().catch((/** @type {unknown} */ err) => {
+      throw signal.aborted ? err : new ApiError(0, interrupted);
+    });
     if (done) return;
     const lines = (rest + value).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines) {
       /** @type {T & {error?: string}} */
-      const object = JSON.parse(line);
+      const object = parse(line);
       if (object.error) throw new ApiError(502, object.error);
       onLine(object);
     }

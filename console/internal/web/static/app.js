@@ -4,7 +4,7 @@
 /** @import { Permissions } from './permissions.js' */
 /** @import { Session } from './types.js' */
 import { apiRoot, base, clusterPath, currentAddress, link, setClusters } from './address.js';
-import { anonymous, ApiError, request } from './api.js';
+import { anonymous, ApiError, isWrite, request } from './api.js';
 import { asyncButton, h, render, svg } from './dom.js';
 import { errorView, navigate, updateQuery } from './page.js';
 import { loadPermissions, probe } from './permissions.js';
@@ -136,7 +136,7 @@ async function route() {
     cluster, parts, signal, readOnly, may, user: session.user, query,
     title: (name) => (document.title = `${name} · Moldau`),
     get: (path) => request('GET', clusterPath(cluster) + path, undefined, signal),
-    send: (method, path, body) => send(method, clusterPath(cluster) + path, body),
+    send: (method, path, body) => send(method, clusterPath(cluster) + path, body, signal),
   };
   context.title(pages[page].name);
   try {
@@ -153,12 +153,14 @@ async function route() {
  * Sends a change and, unless it is a dry run, makes the page reload its data.
  * @template T
  * @param {string} method @param {string} path @param {unknown} body
+ * @param {AbortSignal} page A page that the user has left starts no change.
  * @returns {Promise<T>}
  */
-async function send(method, path, body) {
+async function send(method, path, body, page) {
+  if (page.aborted) throw new Error('You left the page before the change was sent. Open it again to repeat it.');
   /** @type {T} */
   const response = await request(method, path, body ?? {});
-  if (!path.includes('dry=')) dispatchEvent(new Event('changed'));
+  if (isWrite(method, path)) dispatchEvent(new Event('changed'));
   return response;
 }
 

@@ -184,5 +184,5 @@ export async function editConnector(c, existing) {
     else await c.send('POST', '/connect/connectors', { name: connector, config: { ...config, name: connector } });
     close();
     navigate(link(c, 'connectors', connector));
-  }, [toggle, button('Cancel', close)]), true);
+  }, [toggle, button('Cancel', close)]), { wide: true });
 }

@@ -1,4 +1,6 @@
 // Helpers that create elements. Strings always become text nodes and are never parsed as HTML.
+import { currentAddress } from './address.js';
+import { ApiError } from './api.js';
 
 /** @typedef {Node | string | number | null | undefined | false | Child[]} Child */
 /** @typedef {Record<string, string | number | boolean | null | undefined | EventListener | Partial<CSSStyleDeclaration>>} Props */
@@ -90,19 +92,111 @@ export function render(parent, ...children) {
  */
 export const breakable = (name) => name.split(/(?<=[^._][._])(?=[^._])/).map((part, i) => [i > 0 && h('wbr'), part]);
 
+/** Whether the latest click has written, or has opened or closed a dialog. */
+let clickHasActed = false;
+const acted = () => void (clickHasActed = true);
+addEventListener('writing', acted);
+
+// The second half of a double click would repeat the action, or hit whatever has replaced the button.
+addEventListener('click', (event) => {
+  if (event.detail === 1) clickHasActed = false;
+  if (event.detail < 2 || !clickHasActed) return;
+  event.preventDefault();
+  event.stopImmediatePropagation();
+}, { capture: true });
+
+const openDialogs = () => [...document.querySelectorAll('dialog')].filter((d) => d.open);
+
+// A dialog belongs to its page.
+addEventListener('popstate', () => openDialogs().forEach((d) => d.close()));
+
+// Browsers let a page prevent only every second cancel event, but every key press.
+addEventListener('keydown', (event) => {
+  const top = openDialogs().at(-1);
+  if (event.key !== 'Escape' || event.defaultPrevented || !top) return;
+  if (!top.dispatchEvent(new Event('cancel', { cancelable: true }))) event.preventDefault();
+});
+
+addEventListener('replayed', () => toast('The previous attempt had succeeded, so the change was not repeated.'));
+
+/** @type {Record<string, string | undefined>} */
+const resourceKinds = {
+  topics: 'Topic', groups: 'Group', queues: 'Queue', connectors: 'Connector', schemas: 'Subject', nodes: 'Broker',
+};
+
 /**
- * Opens a modal dialog, which is removed from the document when it closes.
+ * Names the resource and the cluster that a dialog acts on.
+ * @param {Child} [to]
+ */
+function destination(to) {
+  const { cluster, page, parts } = currentAddress(), kind = resourceKinds[page];
+  const resource = to ?? (kind && parts.length > 0 && [kind, ' ', h('b', null, parts[0])]);
+  return h('p', { class: 'destination' }, resource ? [resource, ' in '] : 'In ', cluster);
+}
+
+/**
+ * Opens a modal dialog, which is removed from the document when it closes. It closes when the user leaves the page,
+ * and asks before Escape discards input.
  * @param {string} title
  * @param {(close: () => void) => Child} content
- * @param {boolean} [wide]
+ * @param {{wide?: boolean, to?: Child}} [options] `to` names the destination, if that is not the page's resource.
  * @returns {HTMLDialogElement}
  */
-export function dialog(title, content, wide = false) {
+export function dialog(title, content, { wide = false, to } = {}) {
   const d = h('dialog', { 'aria-label': title, class: wide ? 'wide' : null, onclose: () => d.remove() });
-  append(d, [h('h1', null, title), content(() => d.close())]);
+  const close = () => {
+    acted();
+    d.close();
+  };
+  const keep = button('Keep editing', () => question.remove());
+  const question = h('div', { class: 'note discard', role: 'alert' },
+    h('span', null, 'Discard your input?'), keep, button('Discard', close, { class: 'danger' }));
+  let hasInput = false;
+  d.addEventListener('input', () => {
+    hasInput = true;
+    question.remove();
+    for (const e of d.querySelectorAll('.outcome')) e.dispatchEvent(new Event('outdated'));
+  }, { capture: true }); // The listeners of the fields run later, and can start a new preview.
+  d.addEventListener('submitted', () => (hasInput = false));
+  d.addEventListener('cancel', (event) => {
+    if (!hasInput || event.target !== d) return; // A file input also has a cancel event.
+    event.preventDefault();
+    if (question.isConnected) return question.remove();
+    d.prepend(question);
+    keep.focus();
+  });
+  append(d, [h('h1', null, title), destination(to), content(close)]);
   document.body.appendChild(d);
   d.showModal();
+  acted();
   return d;
+}
+
+/**
+ * Creates the place for a result that depends on the inputs of its dialog. Any input removes the result, and
+ * discards one that is still loading.
+ * @param {Props} [props]
+ */
+export function outcome(props) {
+  const element = h('div', { 'aria-live': 'polite', ...props });
+  element.classList.add('outcome');
+  let latest = 0;
+  element.addEventListener('outdated', () => {
+    latest++;
+    render(element);
+  });
+  /** @param {() => Child | Promise<Child>} load Its error is shown instead of the result. */
+  const show = async (load) => {
+    const id = ++latest;
+    let content;
+    try {
+      content = await load();
+    } catch (err) {
+      content = errorDetails(err);
+    }
+    if (id === latest) render(element, content);
+  };
+  return { element, show };
 }
 
 /**
@@ -136,6 +230,9 @@ export function foldButton(label) {
   return b;
 }
 
+/** A submission that follows a successful one this quickly, without any input in between, is an accident. */
+const repeatMs = 700;
+
 /**
  * Creates a form that shows errors above its buttons and is disabled while it is being submitted.
  * @param {string} submitLabel
@@ -144,24 +241,35 @@ export function foldButton(label) {
  * @param {Child} [otherButtons]
  */
 export function form(submitLabel, fields, submit, otherButtons) {
-  const error = h('p', { class: 'error', role: 'alert' });
+  const error = h('div', { role: 'alert' });
   const submitButton = h('button', { class: 'main', type: 'submit' }, submitLabel);
-  return h('form', {
+  let succeededAt = -Infinity;
+  const f = h('form', {
     method: 'dialog',
+    oninput: () => {
+      succeededAt = -Infinity;
+      if (!error.querySelector('.conflict')) render(error); // The user may need the difference to edit the form.
+    },
     onsubmit: async (event) => {
       event.preventDefault();
+      acted();
+      if (submitButton.disabled || performance.now() - succeededAt < repeatMs) return;
       submitButton.disabled = true;
-      error.textContent = '';
+      render(error);
       try {
         await submit();
+        succeededAt = performance.now();
+        f.dispatchEvent(new Event('submitted', { bubbles: true }));
       } catch (err) {
-        error.textContent = errorMessage(err);
+        if (!f.isConnected) return toastError(err);
+        render(error, errorDetails(err));
         error.scrollIntoView({ block: 'nearest' }); // The dialog's scroll padding also keeps the buttons in view.
       } finally {
         submitButton.disabled = false;
       }
     },
   }, fields, error, h('div', { class: 'buttons' }, otherButtons, submitButton));
+  return f;
 }
 
 /**
@@ -214,10 +322,12 @@ export function asyncButton(label, action, props) {
   const b = button(label, async () => {
     if (b.getAttribute('aria-busy')) return;
     b.setAttribute('aria-busy', 'true');
+    acted();
+    document.querySelector('.toast.bad')?.remove();
     try {
       await action();
     } catch (err) {
-      toast(errorMessage(err), true);
+      toastError(err);
     } finally {
       b.removeAttribute('aria-busy');
     }
@@ -225,5 +335,50 @@ export function asyncButton(label, action, props) {
   return b;
 }
 
-/** @param {unknown} err */
-export const errorMessage = (err) => (err instanceof Error ? err.message : String(err));
+/**
+ * Shows an error as a notification, unless the user has caused it by leaving the page.
+ * @param {unknown} err
+ */
+function toastError(err) {
+  if (!(err instanceof DOMException && err.name === 'AbortError')) toast(errorMessage(err), true);
+}
+
+/** @type {Record<string, string | undefined>} */
+const browserErrors = {
+  AbortError: 'The request was canceled.',
+  TimeoutError: 'The request timed out. Check the Brokers page, and try again.',
+  NotAllowedError: 'The browser has denied this action. Allow it in the settings of this site.',
+  NotReadableError: 'The browser cannot read the file, which may have changed. Select it again.',
+  QuotaExceededError: 'The browser’s storage is full. Delete the data of this site in its settings.',
+};
+
+/**
+ * Returns the cause and the remedy of an error. The messages of the browser have neither.
+ * @param {unknown} err
+ */
+export function errorMessage(err) {
+  if (err instanceof DOMException) return browserErrors[err.name] ?? err.message;
+  if (err instanceof TypeError && /fetch|import|network|load failed/i.test(err.message)) {
+    return 'Cannot load this page from the console server. Check that it is running, and reload the page.';
+  }
+  return err instanceof Error ? err.message : String(err);
+}
+
+const differencesMax = 50;
+
+/**
+ * Shows an error, with the differences of a conflict.
+ * @param {unknown} err
+ * @returns {Child}
+ */
+export function errorDetails(err) {
+  const message = h('p', { class: 'error' }, errorMessage(err)), all = err instanceof ApiError ? err.conflict : [];
+  if (!all.length) return message;
+  const head = h('tr', null, h('td'), ['You saw', 'Now'].map((text) => h('th', { scope: 'col' }, text)));
+  const rows = all.slice(0, differencesMax).map(({ name, seen, current }) => h('tr', null,
+    h('td', null, breakable(name)),
+    h('td', null, h('del', null, seen || 'none')), h('td', null, h('ins', null, current || 'none'))));
+  return [message, h('div', { class: 'table conflict diff', tabindex: 0, role: 'region', 'aria-label': 'Difference' },
+    h('table', null, h('thead', null, head), h('tbody', null, rows))),
+  all.length > rows.length && h('small', null, `And ${all.length - rows.length} more.`)];
+}

@@ -214,5 +214,5 @@ function register(c, subject, text, initialType = 'AVRO') {
       close();
       navigate(link(c, 'schemas', name.value));
     }, [button('Cancel', close), asyncButton('Check compatibility', check)]);
-  }, true);
+  }, { wide: true });
 }

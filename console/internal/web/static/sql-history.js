@@ -51,5 +51,5 @@ export function showHistory(c, insert) {
     h('div', { class: 'buttons' }, button('Clear history', () => {
       localStorage.removeItem(storageKey(c));
       close();
-    }, { disabled: !entries.length }), button('Close', close))), true);
+    }, { disabled: !entries.length }), button('Close', close))), { wide: true });
 }
