@@ -84,6 +84,14 @@ func access(r *request) (any, error) {
 		warning, err := r.admin().GroupsWarning(r.Context())
 		result["rulesWarning"] = cmp.Or(warning, errorText(err))
 	}
+	superUsers := []string{}
+	authorizer, err := r.admin().Authorizer(r.Context(), nil)
+	if err == nil { // the page is useful without them
+		for _, p := range authorizer.SuperUsers {
+			superUsers = append(superUsers, p.String())
+		}
+	}
+	result["superUsers"] = superUsers
 	type user struct {
 		Name       string   `json:"name"`
 		Mechanisms []string `json:"mechanisms"`

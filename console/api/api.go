@@ -130,6 +130,7 @@ func (a *API) routes() {
 	a.read("/topics", topics)
 	a.read("/topic-defaults", topicDefaults)
 	a.read("/topics/{topic}", topic)
+	a.read("/topics/{topic}/state", func(r *request) (any, error) { return topicState(r) })
 	a.read("/topics/{topic}/settings", topicSettings)
 	a.read("/topics/{topic}/features", featuresOfTopic)
 	a.read("/topics/{topic}/acls", topicACLs)
@@ -157,6 +158,7 @@ func (a *API) routes() {
 
 	a.read("/groups", groups)
 	a.read("/group", group)
+	a.read("/group/state", func(r *request) (any, error) { return groupState(r) })
 	a.read("/group/acls", groupACLs)
 	a.read("/group/settings", groupSettings)
 	a.read("/queues", queues)

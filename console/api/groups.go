@@ -131,12 +131,18 @@ func resetOffsets(r *request) (any, error) {
 		Partitions []int32 `json:"partitions"` // empty means all
 		To         string  `json:"to"`         // start, end, time, offset, by
 		At         string  `json:"at"`         // a timestamp
-		Offset     int64   `json:"offset"`     // for offset and by
+		Offset     *int64  `json:"offset"`     // for offset and by
+		Seen       state   `json:"seen"`       // from the dry run
 	}
 	if err := body(r, &params); err != nil {
 		return nil, err
 	}
-	target := offsets.Target{Kind: offsets.Kind(params.To), Value: params.Offset}
+	target := offsets.Target{Kind: offsets.Kind(params.To)}
+	if params.Offset != nil {
+		target.Value = *params.Offset
+	} else if target.Kind == offsets.Offset || target.Kind == offsets.By {
+		return nil, badRequest("enter an offset or a number of messages")
+	}
 	if !target.Kind.Valid() {
 		return nil, badRequest("to must be start, end, time, offset or by")
 	}
@@ -161,7 +167,9 @@ func resetOffsets(r *request) (any, error) {
 		return nil, badRequest("the selected partitions have no committed offset to shift")
 	}
 	var again, skipped int64
+	current := state{}
 	for _, m := range moves {
+		current.addOffset(m.Topic, m.Partition, m.From)
 		if m.From >= 0 {
 			again += max(m.From-m.To, 0)
 			skipped += max(m.To-m.From, 0)
@@ -169,10 +177,15 @@ func resetOffsets(r *request) (any, error) {
 	}
 	result := map[string]any{"moves": moves, "again": again, "skipped": skipped, "omitted": len(selected) - len(moves)}
 	if r.URL.Query().Get("dry") != "" {
+		result["seen"] = current
 		return result, nil
 	}
 	if len(g.Members) > 0 && g.State != "Empty" {
 		return nil, httpError{http.StatusConflict, fmt.Sprintf("the group has %s: stop all consumers before resetting offsets", plural(len(g.Members), "member"))}
+	}
+	err = params.Seen.check("the offsets", current)
+	if err != nil {
+		return nil, err
 	}
 	plan := make([]admin.OffsetReset, len(moves))
 	for i, m := range moves {
@@ -187,9 +200,9 @@ func resetOffsets(r *request) (any, error) {
 // empty. It includes those without a committed offset, in which the group would otherwise start
 // according to auto.offset.reset. If only is not empty, it selects partitions by number.
 func (r *request) partitionsToReset(g *watch.Group, topic string, only []int32) ([]offsets.Move, error) {
-	committed := kadm.Offsets{}
-	for o := range g.Offsets.All() {
-		committed.AddOffset(o.Topic, o.Partition, o.Committed, -1)
+	committed, err := r.committed(g)
+	if err != nil {
+		return nil, err
 	}
 	names := []string{topic}
 	if topic == "" {
@@ -234,9 +247,17 @@ func deleteOffsets(r *request) (any, error) {
 		return nil, err
 	}
 	topic, of := r.URL.Query().Get("topic"), kadm.TopicsSet{}
+	err = r.checkSeen("the offsets", groupState)
+	if err != nil {
+		return nil, err
+	}
 	r.about = g.Name + " for " + topic
-	for _, o := range g.OffsetsOf(topic) {
-		if o.Committed >= 0 {
+	committed, err := r.committed(g)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range committed[topic] {
+		if o.At >= 0 {
 			of.Add(topic, o.Partition)
 		}
 	}
@@ -250,8 +271,12 @@ func deleteOffsets(r *request) (any, error) {
 
 func deleteGroup(r *request) (any, error) {
 	r.about = r.URL.Query().Get("name")
+	err := r.checkSeen("the offsets", groupState)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := r.bounded()
 	defer cancel()
-	_, err := r.admin().DeleteGroups(ctx, admin.DeleteGroupsOptions{}, r.about)
+	_, err = r.admin().DeleteGroups(ctx, admin.DeleteGroupsOptions{}, r.about)
 	return nil, admin.FirstFailure(err)
 }

@@ -164,8 +164,10 @@ func (c *factCache) refresh(r *request, e *cachedFacts) {
 		}
 	}
 	facts := gather.Facts(ctx, config)
+	// --brokers turns off the saved context, which has the credentials for a secured cluster.
+	usesContext := r.cluster.Signed && service.CallerOf(ctx) != nil
 	for _, b := range facts.Brokers {
-		if !b.Fenced && b.Unreachable == "" && facts.Flags == nil {
+		if !usesContext && !b.Fenced && b.Unreachable == "" && facts.Flags == nil {
 			facts.Flags = []string{"--brokers", b.Address}
 		}
 	}

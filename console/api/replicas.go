@@ -23,6 +23,7 @@ func changeReplicas(r *request) (any, error) {
 		Replicas int     `json:"replicas"`
 		Nodes    []int32 `json:"nodes"`    // eligible brokers; empty means all
 		Throttle int64   `json:"throttle"` // bytes per second for each broker; 0 means no throttle
+		Seen     state   `json:"seen"`     // from the dry run
 	}
 	if err := body(r, &params); err != nil {
 		return nil, err
@@ -50,6 +51,10 @@ func changeReplicas(r *request) (any, error) {
 	if err != nil {
 		return nil, badRequest(err.Error())
 	}
+	err = params.Seen.check("the reassignment", planState(plan))
+	if err != nil {
+		return nil, err
+	}
 	if r.URL.Query().Get("dry") == "" && len(plan) > 0 {
 		err = r.api.mover.start(ctx, r, plan, params.Throttle)
 	}
@@ -68,7 +73,15 @@ func describePlan(plan []moves.Move) any {
 		list = append(list, move{m.Partition, m.From, m.To})
 		bytes += m.Bytes * int64(len(without(m.To, m.From)))
 	}
-	return map[string]any{"moves": list, "bytes": bytes}
+	return map[string]any{"moves": list, "bytes": bytes, "seen": planState(plan)}
+}
+
+func planState(plan []moves.Move) state {
+	current := state{}
+	for _, m := range plan {
+		current[fmt.Sprint("partition ", m.Partition)] = fmt.Sprint(m.From, " → ", m.To)
+	}
+	return current
 }
 
 // listMoves returns the ongoing reassignments of a topic and their progress.

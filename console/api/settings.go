@@ -95,6 +95,7 @@ func topicSettings(r *request) (any, error) {
 type settingsChange struct {
 	Set   map[string]string `json:"set"`
 	Reset []string          `json:"reset"`
+	Seen  state             `json:"seen"`
 }
 
 func (c *settingsChange) alter() (out []kadm.AlterConfig) {
@@ -144,6 +145,20 @@ func changeSettings(r *request, of admin.ConfigResource) (result any, err error)
 	}
 	if err := r.admin().CheckOwners(r.Context(), params.alter(), of); err != nil {
 		return nil, badRequest(err.Error())
+	}
+	err = params.Seen.checkWith(r, "the configuration", func(r *request) (state, error) {
+		current, err := r.configValues(of)
+		maps.DeleteFunc(current, func(name, _ string) bool {
+			_, isSeen := params.Seen[name]
+			return !isSeen
+		})
+		return current, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if of.Type == kmsg.ConfigResourceTypeBroker && r.confirms("all-brokers") {
+		of.Name, r.about = "", "defaults"
 	}
 	dry := r.URL.Query().Get("dry") != ""
 	if err := r.admin().EditConfigs(r.Context(), of, params.alter(), dry); err != nil || !dry {

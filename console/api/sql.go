@@ -41,7 +41,7 @@ func (r *request) callSQL(method, path string, body []byte) (io.ReadCloser, erro
 	}
 	resp, err := r.cluster.SQL.RoundTrip(req)
 	if err != nil {
-		return nil, fmt.Errorf("cannot reach the SQL server: %w", err)
+		return nil, unreachable{fmt.Errorf("cannot reach the SQL server: %w", err)}
 	}
 	if resp.StatusCode == http.StatusOK {
 		return resp.Body, nil
@@ -108,7 +108,7 @@ func (a *API) runSQL(r *request, out *lines) error {
 	for decoder := json.NewDecoder(events); ; {
 		var e sqlEvent
 		if err := decoder.Decode(&e); err != nil {
-			return fmt.Errorf("the connection to the SQL server was lost: %w", err)
+			return unreachable{fmt.Errorf("the connection to the SQL server was lost: %w", err)}
 		}
 		switch {
 		case e.Failure != nil:

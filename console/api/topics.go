@@ -228,15 +228,24 @@ func deleteTopic(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	err = r.checkSeen("the topic", topicState)
+	if err != nil {
+		return nil, err
+	}
 	_, err = r.admin().DeleteTopics(r.Context(), false, r.PathValue("topic"))
 	return nil, admin.FirstFailure(err)
 }
 
 func addPartitions(r *request) (any, error) {
 	var params struct {
-		Count int `json:"count"`
+		Count int   `json:"count"`
+		Seen  state `json:"seen"`
 	}
 	if err := body(r, &params); err != nil {
+		return nil, err
+	}
+	err := params.Seen.checkWith(r, "the topic", topicState)
+	if err != nil {
 		return nil, err
 	}
 	return nil, r.admin().GrowTopic(r.Context(), r.PathValue("topic"), params.Count, false)
@@ -248,6 +257,15 @@ func emptyTopic(r *request) (any, error) {
 	err := r.rejectInternal(name)
 	if err != nil {
 		return nil, err
+	}
+	err = r.checkSeen("the topic", topicState)
+	if err != nil {
+		return nil, err
+	}
+	configs, _ := r.configValues(admin.TopicResource(name)) // the deletion does not require DescribeConfigs
+	if configs["cleanup.policy"] == "compact" {
+		return nil, badRequest("brokers do not delete the messages of a topic that is only compacted; " +
+			"set cleanup.policy to compact,delete first, or produce a tombstone for each key")
 	}
 	ends, err := r.reader.ListEndOffsets(r.Context(), name)
 	if err != nil {

@@ -63,6 +63,7 @@ func setUser(r *request) (any, error) {
 	var params struct {
 		Name     string `json:"name"`
 		Password string `json:"password"`
+		Seen     state  `json:"seen"`
 	}
 	if err := body(r, &params); err != nil {
 		return nil, err
@@ -72,6 +73,13 @@ func setUser(r *request) (any, error) {
 		return nil, badRequest("a username and a password are required")
 	}
 	exists, err := r.admin().UserExists(r.Context(), params.Name)
+	if err == nil {
+		current := state{}
+		if exists {
+			current["user"] = "exists"
+		}
+		err = params.Seen.check("the user", current)
+	}
 	if err == nil && !exists {
 		err = r.checkNewUser(params.Name)
 	}
@@ -109,6 +117,17 @@ func removeUser(r *request) (any, error) {
 		return nil, httpError{http.StatusConflict, name + " is the last administrator with a password"}
 	case name == caller && r.confirms("remove-acls"):
 		return nil, badRequest("you cannot delete your own ACLs together with your user: ask another administrator")
+	}
+	err = r.checkSeen("the user's access", func(r *request) (state, error) {
+		access, err := r.admin().AccessOf(r.Context(), name)
+		current := state{}
+		for _, line := range access.Removable() {
+			current[line] = "exists"
+		}
+		return current, err
+	})
+	if err != nil {
+		return nil, err
 	}
 	err = r.admin().DeleteUser(r.Context(), name, false)
 	if errors.Is(err, kerr.ResourceNotFound) {

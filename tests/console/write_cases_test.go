@@ -100,7 +100,7 @@ func (b *tab) tryRetry(c writeCase) {
 	b.click(c.submit)
 	b.see("will not be applied twice")
 	b.click(c.submit)
-	b.until("the retry", `!document.querySelector('dialog [role=alert]:not(:empty), .toast.bad, [aria-busy=true]')`)
+	b.see("The previous attempt had succeeded")
 	b.awaitApplied(c, name)
 	b.checkWrites(c)
 }

@@ -2,6 +2,7 @@
 /** @import { Context } from './page.js' */
 /** @import { Access, Acl, UserAccess } from './types.js' */
 import { accessList, confirmation, exposureField, grants, principalName } from './acls.js';
+import { isUnconfirmed } from './api.js';
 import { button, dialog, errorMessage, field, form, h, render } from './dom.js';
 import { count } from './format.js';
 import { manualLink } from './manual-link.js';
@@ -39,8 +40,8 @@ function presetFields(c, who, type) {
   const schedule = () => {
     const id = ++latest;
     clearTimeout(timer);
-    if (isEmpty() || !who.value.trim()) render(result);
-    else timer = setTimeout(() => result.isConnected && preview(id), previewDelayMs);
+    render(result);
+    if (!isEmpty() && who.value.trim()) timer = setTimeout(() => result.isConnected && preview(id), previewDelayMs);
   };
   who.addEventListener('input', schedule);
   const element = h('div', { class: 'preset', oninput: schedule },
@@ -68,7 +69,9 @@ export function grantAccess(c, principal) {
 /** @param {Context} c */
 export function createUser(c) {
   dialog('Create user', (close) => {
-    const name = h('input', { required: true, autofocus: true, autocomplete: 'off' }), password = h('input', { type: 'password', required: true, autocomplete: 'new-password' });
+    const name = h('input', { required: true, autofocus: true, autocomplete: 'off' });
+    const password = h('input', { type: 'password', autocomplete: 'new-password', placeholder: 'Generate one' });
+    const generated = crypto.getRandomValues(new Uint8Array(16)).reduce(appendHex, '');
     const preset = presetFields(c, name, 'User:');
     const inherited = h('div'), keep = confirmation('keep-acls', 'Let the new user have this access');
     name.addEventListener('input', () => {
@@ -76,8 +79,9 @@ export function createUser(c) {
       render(inherited);
     });
     const credentials = h('div', { class: 'field-pairs' }, field('Username', name), field('Password', password));
-    return form('Create', [credentials, preset.element, inherited], async () => {
-      const username = name.value.trim();
+    let prepared = '';
+    /** @param {string} username */
+    const prepare = async (username) => {
       /** @type {Access} */
       const { users } = await c.get('/access');
       if (users.some((user) => user.name === username)) throw new Error(`The user ${username} already exists. Change its password on its page.`);
@@ -89,9 +93,30 @@ export function createUser(c) {
         throw new Error(`The name ${username} already has access. Accept it, or delete it on the name’s page.`);
       }
       if (!preset.isEmpty()) await preset.grant(); // The password comes last, so that the form can be submitted again after a failure.
-      await c.send('POST', '/users?keep-acls=true', { name: username, password: password.value });
+    };
+    return form('Create', [credentials, preset.element, inherited], async () => {
+      const username = name.value.trim(), path = '/users?keep-acls=true', secret = password.value || generated;
+      const attempt = JSON.stringify([username, secret]);
+      if (attempt !== prepared || !isUnconfirmed(path)) await prepare(username);
+      prepared = attempt;
+      await c.send('POST', path, { name: username, password: secret, seen: {} });
       close();
       navigate(link(c, 'access', 'User:' + username));
+      if (secret === generated) showPassword(username, secret);
     }, button('Cancel', close));
   });
+}
+
+/** @param {string} text @param {number} byte */
+const appendHex = (text, byte) => text + byte.toString(16).padStart(2, '0');
+
+/** @param {string} username @param {string} password */
+function showPassword(username, password) {
+  const quoted = JSON.stringify(username).replaceAll('\\', '\\\\'); // A properties file also removes one escape.
+  const properties = 'sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=org.apache.kafka.common.security.scram.'
+    + `ScramLoginModule required username=${quoted} password="${password}";`;
+  dialog(`Password of ${username}`, (close) => h('div', { class: 'stack' },
+    h('p', null, 'Copy the password now. It cannot be shown again.'), h('code', { class: 'command' }, password),
+    h('p', null, 'Add these properties to the address and the TLS settings in the client’s file.'),
+    h('pre', { class: 'json card', tabindex: 0 }, properties), h('div', { class: 'buttons' }, button('Done', close))));
 }

@@ -7,6 +7,7 @@ import { grantAccess } from './access-presets.js';
 import {
   accessList, aclTable, byImportance, checkAccess, confirmation, createAcl, isService, principalName,
 } from './acls.js';
+import { Basis } from './conflict.js';
 import { asyncButton, button, confirmByName, dialog, field, form, h, toast } from './dom.js';
 import { empty, link, navigate, poll } from './page.js';
 import { editQuota, quotaTable } from './quotas.js';
@@ -21,6 +22,8 @@ export function showUser(c, segment) {
     const quotas = a.quotas.filter((quota) => quota.of.user === name);
     return [
       isService(principal) && h('p', { class: 'note' }, 'This user belongs to a node or a service, which can fail if you change its password or delete its ACLs.'),
+      a.superUsers.includes(principal) && h('p', { class: 'note' },
+        'This is a super user. It has all permissions, and no ACL applies to it, because super.users lists it.'),
       heading('ACLs', alters && !a.rulesError && [
         button('Create ACL', () => createAcl(c, refresh, { principal })), button('Grant access', () => grantAccess(c, principal), { class: 'main' }),
       ]),
@@ -45,14 +48,14 @@ function password(c, name, a, refresh) {
   const user = a.users.find((other) => other.name === name), label = user ? 'Change password' : 'Set password';
   const change = () => dialog(`${label} of ${name}`, (close) => {
     const input = h('input', { type: 'password', required: true, autocomplete: 'new-password', autofocus: true });
-    const inherited = h('div');
+    const inherited = h('div'), seen = user ? { user: 'exists' } : {};
     if (!user) {
       c.get('/users/access?name=' + encodeURIComponent(name)).then((/** @type {UserAccess} */ { access }) => {
         if (access.length) inherited.append(h('p', null, 'The user gets this access:'), accessList(access));
       }, () => {}); // Without the list, the console rejects the change.
     }
     return form(label, [field('New password', input), inherited], async () => {
-      await c.send('POST', `/users?keep-acls=${inherited.hasChildNodes()}`, { name, password: input.value });
+      await c.send('POST', `/users?keep-acls=${inherited.hasChildNodes()}`, { name, password: input.value, seen });
       close();
       toast(`The password of ${name} is set.`);
       await refresh();
@@ -89,6 +92,7 @@ async function deleteUser(c, name) {
   const { removable, lastAdministrator } = await c.get('/users/access' + search);
   const acls = confirmation('remove-acls', 'Also delete this access, which a later user with the name would inherit');
   const last = confirmation('last-administrator', 'Delete the last administrator, although that can lock everyone out');
+  const basis = new Basis(Object.fromEntries(removable.map((line) => [line, 'exists'])));
   confirmByName({
     name, title: `Delete user ${name}?`, label: 'Delete user',
     text: 'The user’s connections and sessions end, and its password and delegation tokens are deleted.',
@@ -98,7 +102,7 @@ async function deleteUser(c, name) {
       lastAdministrator && last.element,
     ],
   }, async () => {
-    await c.send('DELETE', `/users${search}&${acls.parameter()}&${last.parameter()}`);
+    await basis.send((seen) => c.send('DELETE', `/users${search}&${acls.parameter()}&${last.parameter()}`, { seen }));
     navigate(link(c, 'access'));
   });
 }

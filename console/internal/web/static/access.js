@@ -11,7 +11,7 @@ import { count, number } from './format.js';
 import { empty, poll, table, updateQuery } from './page.js';
 import { editQuota, quotaTable } from './quotas.js';
 
-/** @typedef {{principal: string, mechanisms: string[], acls: Acl[]}} Principal */
+/** @typedef {{principal: string, mechanisms: string[], acls: Acl[], isSuper: boolean}} Principal */
 
 const summaryLinesMax = 3;
 
@@ -48,11 +48,12 @@ function principals(a) {
   const all = new Map();
   /** @param {string} principal */
   const entry = (principal) => {
-    const p = all.get(principal) ?? { principal, mechanisms: [], acls: [] };
+    const p = all.get(principal) ?? { principal, mechanisms: [], acls: [], isSuper: a.superUsers.includes(principal) };
     all.set(principal, p);
     return p;
   };
   for (const user of a.users) entry('User:' + user.name).mechanisms = user.mechanisms ?? [];
+  a.superUsers.forEach(entry);
   for (const acl of a.rules) entry(acl.principal).acls.push(acl);
   for (const quota of a.quotas) if (quota.of.user) entry('User:' + quota.of.user);
   return [...all.values()].sort((p, q) => p.principal.localeCompare(q.principal));
@@ -86,7 +87,9 @@ const applies = (acl, text) => acl.name.toLowerCase().includes(text.toLowerCase(
 /** @param {Context} c @param {Principal[]} list @param {string} label @returns {Child} */
 const principalTable = (c, list, label) => [
   table(['User', { text: 'Access', class: 'access' }, { text: 'ACLs', class: 'num hide-s' }, { text: 'Password', class: 'hide-s' }], shownRows(list).map((p) => [
-    principalLink(c, p.principal), p.acls.length ? grants(p.acls, summaryLinesMax) : h('small', null, 'no ACLs'),
+    principalLink(c, p.principal),
+    p.isSuper ? [h('span', { class: 'tag warn' }, 'super user'), ' all permissions']
+      : p.acls.length ? grants(p.acls, summaryLinesMax) : h('small', null, 'no ACLs'),
     number(p.acls.length), h('small', null, p.mechanisms.join(', ') || 'none'),
   ]), { label }),
   truncation(list.length),

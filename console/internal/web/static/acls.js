@@ -2,7 +2,7 @@
 /** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
 /** @import { Access, AccessDecision, Acl } from './types.js' */
-import { button, dangerous, dialog, field, form, h, select } from './dom.js';
+import { button, dangerous, dialog, field, form, h, outcome, select } from './dom.js';
 import { count, number } from './format.js';
 import { empty, link, poll, table } from './page.js';
 
@@ -129,18 +129,20 @@ export function checkAccess(c, who) {
     const principal = h('input', { required: true, autofocus: true, placeholder: 'Username', value: who });
     const operation = selectOf(operations), type = selectOf(resourceTypes), name = h('input'), host = h('input', { placeholder: 'Any host' });
     const groups = h('textarea', { rows: 2 });
-    const result = h('p', { class: 'wrap', 'aria-live': 'polite' });
+    const result = outcome({ class: 'wrap' });
     return form('Check', [
       field('Principal', principal), field('Operation', operation), field('Resource type', type), field('Resource name', name),
       field('Member of', groups, 'The groups in the user’s OAuth token, one per line.'),
-      field('Host', host, 'The client’s IP address. Only needed if an ACL is restricted to a host.'), result,
+      field('Host', host, 'The client’s IP address. Only needed if an ACL is restricted to a host.'), result.element,
     ], async () => {
       const q = new URLSearchParams({ principal: principal.value, host: host.value, operation: operation.value, resource: type.value, name: resourceName(type.value, name.value) });
       for (const group of groups.value.split('\n')) q.append('memberOf', group);
-      /** @type {AccessDecision} */
-      const { allowed, why, notes = [] } = await c.get('/access/may?' + q);
-      result.replaceChildren(h('span', { class: 'tag ' + (allowed ? 'on' : 'bad') }, allowed ? 'allowed' : 'denied'), ' ', why);
-      for (const note of notes) result.append(h('br'), h('small', null, `Note: ${note}.`));
+      await result.show(async () => {
+        /** @type {AccessDecision} */
+        const { allowed, why, notes = [] } = await c.get('/access/may?' + q);
+        return [h('span', { class: 'tag ' + (allowed ? 'on' : 'bad') }, allowed ? 'allowed' : 'denied'), ' ', why,
+          notes.map((note) => [h('br'), h('small', null, `Note: ${note}.`)])];
+      });
     }, button('Close', close));
   });
 }

@@ -1,7 +1,8 @@
 // The configuration table of a topic, group or broker.
 /** @import { Context } from './page.js' */
 /** @import { ConfigEntry } from './types.js' */
-import { breakable, button, confirmByName, dialog, errorMessage, field, form, h, render } from './dom.js';
+import { Basis } from './conflict.js';
+import { asyncButton, breakable, button, confirmByName, dialog, field, form, h, render } from './dom.js';
 import { number } from './format.js';
 import { manualLink } from './manual-link.js';
 import { poll, table } from './page.js';
@@ -66,12 +67,16 @@ function edit(c, path, entry, refresh) {
   dialog(entry.name, (close) => {
     const exact = entry.readable && !entry.readable.startsWith('about') ? entry.readable : entry.value;
     const value = h('input', { value: entry.sensitive ? '' : exact, autofocus: true, class: 'mono' });
-    const diff = h('p', { class: 'diff mono' }), effect = h('div', { 'aria-live': 'polite' }), error = h('p', { class: 'error', role: 'alert' });
+    const diff = h('p', { class: 'diff mono' }), effect = h('div', { 'aria-live': 'polite' });
+    const basis = new Basis(entry.sensitive ? {} : { [entry.name]: entry.value });
+    const isBroker = path.startsWith('/nodes/'), isShared = entry.source.startsWith('dynamic default');
+    const all = h('input', { type: 'checkbox', checked: isShared });
+    const url = () => path + (isBroker && all.checked ? '?all-brokers=true' : '');
     /** @param {string} after */
     const showDiff = (after) => diff.replaceChildren(h('del', null, displayValue(entry)), ' → ', h('ins', null, after || '(empty)'));
     const typed = () => ({ set: { [entry.name]: value.value } });
     /** @param {Change} change @returns {Promise<Preview>} */
-    const dryRun = (change) => c.send('POST', path + (path.includes('?') ? '&' : '?') + 'dry=1', change);
+    const dryRun = (change) => c.send('POST', url() + (url().includes('?') ? '&' : '?') + 'dry=1', change);
     let timer = 0;
     const preview = async () => {
       const text = value.value, result = await dryRun(typed()).catch(() => null); // Saving reports the error.
@@ -82,24 +87,26 @@ function edit(c, path, entry, refresh) {
     value.addEventListener('input', () => {
       showDiff(value.value);
       render(effect);
-      value.form?.querySelectorAll('.error').forEach((stale) => render(stale));
       clearTimeout(timer);
       if (unitHint(entry.name)) timer = setTimeout(preview, previewDelayMs);
     });
     /** @param {Change} change */
     const apply = async (change) => {
       clearTimeout(timer);
-      const { losses } = await dryRun(change), save = () => c.send('POST', path, change).then(() => void refresh());
+      const { losses } = await dryRun(change);
+      const save = () => basis.send((seen) => c.send('POST', url(), { ...change, seen })).then(() => void refresh());
       if (!losses.length) await save();
       close();
       if (losses.length) confirmByName({ title: `Change ${entry.name}`, text: 'Lost messages cannot be recovered.', details: lossNote(losses), name: c.parts[0], label: 'Change and lose data' }, save);
     };
-    const reset = () => apply({ reset: [entry.name] }).catch((err) => (error.textContent = errorMessage(err)));
+    const reset = () => apply({ reset: [entry.name] });
     return form('Save', [
       entry.doc ? h('p', { class: 'muted' }, stripTags(entry.doc)) : null, field('Value', value, unitHint(entry.name)), diff, effect,
+      isBroker && h('label', { class: 'check' }, all, 'Apply to all brokers that do not override it'),
       entry.default ? h('small', null, `Default: ${entry.readableDefault ?? entry.default}`) : null,
       h('small', null, /retention|cleanup|compaction|segment/.test(entry.name)
-        ? manualLink(c, 'Manual: retention and compaction', 'configure-retention-and-compaction') : manualLink(c, 'Manual: configuration', 'reference/configuration')), error,
-    ], () => apply(typed()), [button('Cancel', close), entry.own ? button('Reset to default', reset) : null]);
+        ? manualLink(c, 'Manual: retention and compaction', 'configure-retention-and-compaction')
+        : manualLink(c, 'Manual: configuration', 'reference/configuration')),
+    ], () => apply(typed()), [button('Cancel', close), (entry.own || isShared) && asyncButton('Reset to default', reset)]);
   });
 }

@@ -1,5 +1,6 @@
 // Changes that apply only to the state that the user saw.
 /** @import { Difference } from './api.js' */
+/** @import { Context } from './page.js' */
 import { ApiError } from './api.js';
 
 /** @typedef {Record<string, string>} State Values by the names that users see. An absent value is empty. */
@@ -44,4 +45,19 @@ export class Basis {
     const text = `${what} changed in the meantime, so nothing was applied; review the difference, and submit again`;
     if (differences.length) throw new ApiError(409, text, differences);
   }
+}
+
+/**
+ * Reads a state while its dialog opens, and returns a function that sends a change that is based on it.
+ * @param {Context} c @param {string} statePath
+ * @returns {(method: string, path: string, body?: object) => Promise<unknown>}
+ */
+export function basedOn(c, statePath) {
+  const load = async () => new Basis(await c.get(statePath));
+  let basis = load();
+  basis.catch(() => {}); // The change reads it again, and reports the error.
+  return async (method, path, body) => {
+    basis = basis.catch(load);
+    return (await basis).send((seen) => c.send(method, path, { ...body, seen }));
+  };
 }

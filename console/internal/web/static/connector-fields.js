@@ -68,7 +68,7 @@ export function jsonEditor(config, definitions, onName) {
       parsed = parsed.config;
     }
     if (!isObject(parsed)) throw new Error('The configuration must be a JSON object.');
-    return Object.fromEntries(Object.entries(parsed).map(([k, v]) => {
+    return Object.fromEntries(Object.entries(parsed).filter(([, v]) => v !== null).map(([k, v]) => {
       if (v !== HIDDEN) return [k, typeof v === 'string' ? v : JSON.stringify(v)];
       if (!Object.hasOwn(config, k)) throw new Error(`Replace ${HIDDEN} with the value of ${k}.`);
       return [k, config[k]];

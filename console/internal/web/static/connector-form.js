@@ -1,9 +1,12 @@
 // The dialog that creates or edits a connector. The worker validates the configuration as the user types.
 /** @import { Context } from './page.js' */
-/** @import { ConnectorConfig, Plugin, ValidatedProperty } from './types.js' */
+/** @import { ConnectorConfig, Plugin, PropertyDefinition, ValidatedProperty } from './types.js' */
+import { isUnconfirmed } from './api.js';
+import { Basis } from './conflict.js';
 import { converterCheck } from './connector-converters.js';
-import { formEditor, jsonEditor } from './connector-fields.js';
+import { formEditor, isSecret, jsonEditor } from './connector-fields.js';
 import { converterChoices } from './connector-names.js';
+import { connectorPath, startNewConnector } from './connector-offsets.js';
 import { describePlugin, pluginPicker } from './connector-picker.js';
 import { asyncButton, button, dialog, errorMessage, field, form, h, render } from './dom.js';
 import { manualLink } from './manual-link.js';
@@ -29,6 +32,30 @@ async function validate(c, config, name) {
   const properties = configs.filter((p) => p.definition && p.value);
   const invalid = properties.filter((p) => p.value.errors.length && (name || p.definition.name !== 'name'));
   return { properties, errors: new Map(invalid.map((p) => [p.definition.name, p.value.errors.join(' ')])) };
+}
+
+/**
+ * Throws a conflict if the configuration of a connector is not the one that the user saw.
+ * @param {Context} c @param {string} name @param {Basis} basis
+ */
+export async function checkConfig(c, name, basis) {
+  /** @type {ConnectorConfig} */
+  const current = await c.get(connectorPath(name) + '/config');
+  const plugin = /** @type {Promise<PropertyDefinition[]>} */ (c.get(pluginPath(current[CLASS]) + '/config'));
+  const definitions = await plugin.catch(() => []);
+  basis.check('the connector', current, (key) => isSecret(key, definitions));
+}
+
+/**
+ * Sends only the edited properties. Unlike PUT, PATCH does not create a connector that was deleted.
+ * @param {Context} c @param {string} name @param {Basis} basis
+ * @param {ConnectorConfig} before @param {ConnectorConfig} after
+ */
+async function saveConfig(c, name, basis, before, after) {
+  const path = connectorPath(name) + '/config';
+  const edited = Object.keys({ ...before, ...after }).filter((key) => key !== 'name' && before[key] !== after[key]);
+  if (!isUnconfirmed(path)) await checkConfig(c, name, basis);
+  await c.send('PATCH', path, Object.fromEntries(edited.map((key) => [key, after[key] ?? null])));
 }
 
 /** @param {number} n */
@@ -172,6 +199,7 @@ export async function editConnector(c, existing) {
   }
   showStep(existing?.config ?? null);
 
+  const basis = new Basis(existing?.config ?? {});
   dialog(existing ? `Edit connector ${existing.name}` : 'Create connector', (close) => form(existing ? 'Save' : 'Create', [
     listError && h('p', { class: 'note wrap' }, listError), picker, details,
   ], async () => {
@@ -179,10 +207,17 @@ export async function editConnector(c, existing) {
     const { config, invalid, unsuitable } = await pane.check(true), connector = existing?.name ?? name.value.trim();
     if (invalid) throw new Error(invalidText(invalid));
     if (unsuitable) throw new Error('Change the converters, or select “Keep these converters”.');
+    if (existing) {
+      await saveConfig(c, connector, basis, existing.config, config);
+      return navigate(link(c, 'connectors', connector));
+    }
     // POST rejects the name of another connector, whose configuration PUT would replace.
-    if (existing) await c.send('PUT', `/connect/connectors/${encodeURIComponent(connector)}/config`, config);
-    else await c.send('POST', '/connect/connectors', { name: connector, config: { ...config, name: connector } });
+    const definition = { name: connector, config: { ...config, name: connector }, initial_state: 'STOPPED' };
+    await c.send('POST', '/connect/connectors', definition);
     close();
-    navigate(link(c, 'connectors', connector));
+    await startNewConnector(c, connector).catch((err) => {
+      navigate(link(c, 'connectors', connector));
+      throw new Error('The connector was created, but may still be stopped: ' + errorMessage(err));
+    });
   }, [toggle, button('Cancel', close)]), { wide: true });
 }

@@ -1,9 +1,12 @@
 // The list of connectors, and the page of one connector.
 /** @import { Context } from './page.js' */
 /** @import { ConnectorConfig, ConnectorList, ConnectorOffset, ConnectorStatus, PropertyDefinition } from './types.js' */
+import { isUnconfirmed } from './api.js';
+import { Basis } from './conflict.js';
 import { connectorCharts } from './connector-charts.js';
 import { HIDDEN, isSecret } from './connector-fields.js';
-import { editConnector, pluginPath } from './connector-form.js';
+import { checkConfig, editConnector, pluginPath } from './connector-form.js';
+import { connectorPath, offsetTable, resetOffsets, setSinkOffset } from './connector-offsets.js';
 import { asyncButton, breakable, button, confirmByName, h, toast } from './dom.js';
 import { count } from './format.js';
 import { empty, link, navigate, poll, table } from './page.js';
@@ -39,7 +42,7 @@ export function show(c) {
  * @param {string} text
  */
 function trace(text) {
-  const [first, ...rest] = text.trim().split('\n');
+  const [first, ...rest] = text.trim().replace(/^(.*:)\s*\n\s*/, '$1 ').split('\n'); // The cause follows a colon.
   return rest.length < 3 ? h('div', { class: 'error' }, text) : h('details', { class: 'error' }, h('summary', null, first), h('pre', { class: 'json' }, rest.join('\n')));
 }
 
@@ -59,21 +62,22 @@ async function loadConnector(c, name, path) {
 /** @param {Context} c @param {string} name */
 function showConnector(c, name) {
   c.title(name);
-  const path = `/connect/connectors/${encodeURIComponent(name)}`;
+  const path = connectorPath(name);
   /** @type {(label: string, method: string, endpoint: string, confirmation: string) => HTMLElement} */
   const action = (label, method, endpoint, confirmation) => asyncButton(label, async () => {
     await c.send(method, path + endpoint);
     toast(confirmation);
     await refresh();
   }, { 'data-key': endpoint });
-  const remove = () => confirmByName({ name, title: `Delete connector ${name}?`, label: 'Delete connector', text: 'The connector and its tasks will stop. Data that it has already written is not deleted.' }, async () => {
+  /** @param {Basis} basis */
+  const remove = (basis) => confirmByName({
+    name, title: `Delete connector ${name}?`, label: 'Delete connector',
+    text: 'The connector and its tasks will stop. Data that it has already written is not deleted. Its offsets '
+      + 'remain too. If you create a connector with this name, the console asks whether to continue at them.',
+  }, async () => {
+    if (!isUnconfirmed(path)) await checkConfig(c, name, basis);
     await c.send('DELETE', path);
     navigate(link(c, 'connectors'));
-  });
-  /** @type {() => void} */
-  const resetOffsets = () => confirmByName({ name, title: `Reset the offsets of ${name}?`, label: 'Reset offsets', text: 'When the connector resumes, it will start from the beginning and copy all data again.' }, async () => {
-    await c.send('DELETE', path + '/offsets');
-    await refresh();
   });
 
   const charts = connectorCharts(c, path);
@@ -87,7 +91,7 @@ function showConnector(c, name) {
         connector.state === 'RUNNING' ? action('Pause', 'PUT', '/pause', 'Pausing the connector.') : action('Resume', 'PUT', '/resume', 'Resuming the connector.'),
         stopped ? null : action('Stop', 'PUT', '/stop', 'Stopping the connector and its tasks.'),
         button('Edit configuration', () => editConnector(c, { name, config })),
-        button('Delete connector', remove, { class: 'danger' })),
+        button('Delete connector', () => remove(new Basis(config)), { class: 'danger' })),
       tasks.length ? table([{ text: 'Task', class: 'num fit' }, { text: 'State', class: 'fit' }, 'Error', { text: 'Worker', class: 'hide-s fit' }, ''], tasks.map((t) => [
         String(t.id), stateTag(t.state), t.trace ? trace(t.trace) : h('small', null, 'none'), t.worker_id,
         c.readOnly ? '' : action('Restart', 'POST', `/tasks/${t.id}/restart`, `Restarting task ${t.id}.`),
@@ -96,10 +100,11 @@ function showConnector(c, name) {
       status.type === 'sink' ? h('p', null, 'Consumer group: ', h('a', { class: 'link', href: link(c, 'groups', 'connect-' + name) }, 'connect-' + name)) : null,
       charts,
       h('h2', { class: 'section' }, 'Offsets'),
-      offsets.length
-        ? table(['Partition', 'Offset'], offsets.slice(0, 200).map((o) => [offsetFields(o.partition), offsetFields(o.offset)]), { label: 'Offsets' })
-        : h('p', { class: 'muted' }, 'No committed offsets.'),
-      c.readOnly || !offsets.length ? null : h('div', { class: 'tools' }, stopped ? button('Reset offsets', resetOffsets) : h('small', null, 'Stop the connector to reset its offsets.')),
+      offsets.length ? offsetTable(offsets) : h('p', { class: 'muted' }, 'No committed offsets.'),
+      c.readOnly ? null : h('div', { class: 'tools' }, stopped ? [
+        status.type === 'sink' && button('Set offset', () => setSinkOffset(c, name, offsets, config.topics ?? '')),
+        offsets.length > 0 && button('Reset offsets', () => resetOffsets(c, name, offsets)),
+      ] : h('small', null, 'Stop the connector to change its offsets.')),
       h('h2', { class: 'section' }, 'Configuration'),
       table(['Property', 'Value'], Object.entries(config).sort().map(([k, v]) => [
         h('span', { class: 'wrap' }, breakable(k)), h('code', { class: 'wrap' }, isSecret(k, definitions) ? HIDDEN : breakable(String(v))),
@@ -107,15 +112,4 @@ function showConnector(c, name) {
     ];
   });
   return [h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('a', { class: 'link', href: link(c, 'connectors') }, 'All connectors')), h('div', { class: 'stack' }, box)];
-}
-
-/**
- * Shows the fields of a connector's partition or offset.
- * @param {Record<string, unknown> | null} fields
- */
-function offsetFields(fields) {
-  if (!fields) return 'none';
-  return Object.entries(fields).map(([k, v], i) => [
-    i ? ', ' : '', h('small', null, k.replace(/^kafka_/, '') + ' '), h('code', { class: 'wrap' }, typeof v === 'object' ? JSON.stringify(v) : String(v)),
-  ]);
 }

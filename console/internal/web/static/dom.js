@@ -261,7 +261,7 @@ export function form(submitLabel, fields, submit, otherButtons) {
         succeededAt = performance.now();
         f.dispatchEvent(new Event('submitted', { bubbles: true }));
       } catch (err) {
-        if (!f.isConnected) return toastError(err);
+        if (!f.isConnected || f.closest('dialog')?.open === false) return toastError(err);
         render(error, errorDetails(err));
         error.scrollIntoView({ block: 'nearest' }); // The dialog's scroll padding also keeps the buttons in view.
       } finally {

@@ -2,9 +2,13 @@
 /** @import { Context } from './page.js' */
 /** @import { Group, GroupList, Member, ResetPlan, TimeLag } from './types.js' */
 import { resourceAcls } from './acls.js';
+import { ApiError, isUnconfirmed } from './api.js';
 import { chart, durationSteps, sparkline } from './charts.js';
 import { configTable } from './configs.js';
-import { asyncButton, breakable, button, confirmByName, dangerous, dialog, errorMessage, field, form, h, render, select } from './dom.js';
+import { basedOn } from './conflict.js';
+import {
+  asyncButton, breakable, button, confirmByName, dangerous, dialog, field, form, h, outcome, select,
+} from './dom.js';
 import { count, duration, messageCount, number, rate, timeLag } from './format.js';
 import { loadQueue, queueSummary, topology } from './group-types.js';
 import { empty, link, list, navigate, pager, poll, table } from './page.js';
@@ -75,13 +79,16 @@ function groupOverview(c, name) {
 export function showGroup(c, page) {
   const [name] = c.parts, selector = '?name=' + encodeURIComponent(name);
   c.title(name);
-  const remove = () => confirmByName({
-    name, title: `Delete consumer group ${name}?`, label: 'Delete group',
-    text: 'The committed offsets will be deleted. Consumers that use this group ID later will start according to auto.offset.reset.',
-  }, async () => {
-    await c.send('DELETE', groupPath(name));
-    navigate(link(c, page));
-  });
+  const remove = () => {
+    const send = basedOn(c, '/group/state' + selector);
+    confirmByName({
+      name, title: `Delete consumer group ${name}?`, label: 'Delete group',
+      text: 'The committed offsets will be deleted. Consumers that use this group ID later will start according to auto.offset.reset.',
+    }, async () => {
+      await send('DELETE', groupPath(name));
+      navigate(link(c, page));
+    });
+  };
   return [h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('div', { class: 'actions' },
     c.may('group:read') && !c.readOnly && asyncButton('Reset offsets', () => resetOffsets(c, name)),
     c.may('group:delete') && [asyncButton('Delete offsets', () => deleteOffsets(c, name), { class: 'danger' }), button('Delete group', remove, { class: 'danger' })],
@@ -152,12 +159,15 @@ async function topicOptions(c, name) {
  */
 async function deleteOffsets(c, name) {
   const topic = h('select', { required: true }, await topicOptions(c, name));
+  const selector = () => `?name=${encodeURIComponent(name)}&topic=${encodeURIComponent(topic.value)}`;
+  let send = basedOn(c, '/group/state' + selector());
+  topic.addEventListener('change', () => (send = basedOn(c, '/group/state' + selector())));
   dialog('Delete offsets', (close) => dangerous(form('Delete offsets', [
     h('p', null, 'Delete the offsets of a topic that the group no longer consumes, so that the topic stops counting toward the lag. ',
       'If the group consumes the topic again, it will start according to auto.offset.reset.'),
     field('Topic', topic),
   ], async () => {
-    await c.send('DELETE', `/group/offsets?name=${encodeURIComponent(name)}&topic=${encodeURIComponent(topic.value)}`);
+    await send('DELETE', '/group/offsets' + selector());
     close();
   }, button('Cancel', close))));
 }
@@ -184,39 +194,54 @@ async function resetOffsets(c, name) {
   const topic = h('select', null, h('option', { value: '' }, 'All topics of the group'), await topicOptions(c, name));
   dialog('Reset offsets', (close) => {
     const to = select([['start', 'Earliest'], ['end', 'Latest'], ['time', 'Timestamp'], ['offset', 'Specific offset'], ['by', 'Shift by']]);
-    const timestamp = h('input', { type: 'datetime-local', step: 1 }), offset = h('input', { type: 'number', value: 0 }), shift = h('input', { type: 'number', value: 0 });
+    const timestamp = h('input', { type: 'datetime-local', step: 1 }), offset = h('input', { type: 'number', min: 0 });
+    const shift = h('input', { type: 'number' });
     const fields = { time: field('Timestamp', timestamp, `In the time zone ${zone}.`), offset: field('Offset', offset), by: field('Number of messages', shift, 'A negative number moves back.') };
-    const partitions = h('input', { placeholder: 'All partitions' }), plan = h('div', { class: 'plan', 'aria-live': 'polite' });
-    /** @param {boolean} dry @returns {Promise<ResetPlan>} */
-    const reset = (dry) => c.send('POST', `/group/offsets?name=${encodeURIComponent(name)}${dry ? '&dry=1' : ''}`, {
-      topic: topic.value, partitions: parsePartitions(partitions.value), to: to.value,
-      at: timestamp.value ? fromInput(timestamp.value) : '', offset: Number((to.value === 'by' ? shift : offset).value),
-    });
-    let latest = 0; // Responses to earlier previews are ignored.
-    const preview = async () => {
-      const id = ++latest;
+    const partitions = h('input', { placeholder: 'All partitions' }), plan = outcome({ class: 'plan' });
+    const path = '/group/offsets?name=' + encodeURIComponent(name);
+    const target = () => {
+      const amount = to.value === 'by' ? shift : offset;
+      if (to.value === 'time' && !timestamp.value) throw new Error('Enter a timestamp.');
+      if (['by', 'offset'].includes(to.value) && !amount.value) throw new Error('Enter a number.');
+      return {
+        topic: topic.value, partitions: parsePartitions(partitions.value), to: to.value,
+        at: timestamp.value ? fromInput(timestamp.value) : '', offset: Number(amount.value),
+      };
+    };
+    /** @returns {Promise<ResetPlan & {seen: object}>} */
+    const dryRun = async () => c.send('POST', path + '&dry=1', target());
+    /** @type {ReturnType<typeof dryRun>} */
+    let previewed;
+    const preview = () => {
       for (const [strategy, f] of Object.entries(fields)) f.hidden = strategy !== to.value;
-      if (to.value === 'time' && !timestamp.value) return render(plan, h('p', { class: 'muted' }, 'Enter a timestamp.'));
-      try {
-        const { moves, again, skipped, omitted } = await reset(true);
-        if (id !== latest) return;
+      previewed = dryRun();
+      plan.show(async () => {
+        const { moves, again, skipped, omitted } = await previewed;
         const uncommitted = moves.filter((m) => m.from < 0).length;
-        render(plan,
+        return [
           h('p', null, h('b', null, `${again ? 'Up to ' + count(again, 'message') : 'No messages'} will be consumed again.`), ' ',
             skipped ? h('b', { class: 'error' }, `Up to ${count(skipped, 'message')} will be skipped.`) : '',
             uncommitted ? ` This does not count ${count(uncommitted, 'partition')} without a committed offset, which will also be reset.` : '',
             omitted ? ` ${count(omitted, 'partition')} without a committed offset cannot be shifted.` : ''),
           table(['Topic', { text: 'Partition', class: 'num' }, { text: 'Current offset', class: 'num' }, { text: 'New offset', class: 'num' }],
             moves.slice(0, previewRowsMax).map((m) => [m.topic, String(m.partition), m.from < 0 ? 'none' : number(m.from), number(m.to)])),
-          moves.length > previewRowsMax ? h('small', null, `Showing the first ${previewRowsMax} of ${count(moves.length, 'partition')}.`) : null);
-      } catch (err) {
-        if (id === latest) render(plan, h('p', { class: 'error' }, errorMessage(err)));
-      }
+          moves.length > previewRowsMax ? h('small', null, `Showing the first ${previewRowsMax} of ${count(moves.length, 'partition')}.`) : null,
+        ];
+      });
     };
     for (const input of [to, timestamp, offset, shift, topic, partitions]) input.addEventListener('input', preview);
     preview();
-    return form('Reset offsets', [field('Reset to', to), Object.values(fields), field('Topic', topic), field('Partitions', partitions, 'Numbers and ranges, such as 0, 3-5.'), plan], async () => {
-      await reset(false);
+    return form('Reset offsets', [
+      field('Reset to', to), Object.values(fields), field('Topic', topic),
+      field('Partitions', partitions, 'Numbers and ranges, such as 0, 3-5.'), plan.element,
+    ], async () => {
+      const body = target(); // The user can type while the preview loads.
+      try {
+        await c.send('POST', path, { ...body, seen: (await previewed).seen });
+      } catch (err) {
+        if (err instanceof ApiError && !isUnconfirmed(path)) preview();
+        throw err;
+      }
       close();
     }, button('Cancel', close));
   });

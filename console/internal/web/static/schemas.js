@@ -1,8 +1,12 @@
 // The Schema Registry page, and the page of one subject.
 /** @import { Context } from './page.js' */
 /** @import { Compatibility, RegistryConfig, SchemaVersion } from './types.js' */
+import { ApiError, isUnconfirmed } from './api.js';
+import { Basis } from './conflict.js';
 import { diff } from './diff.js';
-import { asyncButton, button, confirmByName, dialog, errorMessage, field, form, h, render, toast } from './dom.js';
+import {
+  asyncButton, button, confirmByName, dialog, errorMessage, field, form, h, outcome, render, toast,
+} from './dom.js';
 import { count, indent } from './format.js';
 import { highlightJSON, highlightProtobuf } from './highlight.js';
 import { empty, link, navigate, poll, table, updateQuery } from './page.js';
@@ -27,6 +31,21 @@ const subjectPath = (subject) => `/registry/subjects/${encodeURIComponent(subjec
 const globalConfig = (c) => c.get('/registry/config').catch((err) => (err.status === 403 ? { compatibilityLevel: 'not visible' } : Promise.reject(err)));
 /** @param {Context} c @param {string} subject @param {string} version @returns {Promise<SchemaVersion>} */
 const loadVersion = (c, subject, version) => c.get(`${subjectPath(subject)}/versions/${version}`);
+
+/** @param {number[]} versions */
+const stateOf = (versions) => ({ versions: versions.join(', ') });
+
+/**
+ * Throws a conflict if a subject has other versions than the user saw.
+ * @param {Context} c @param {string} subject @param {Basis} basis
+ */
+async function checkVersions(c, subject, basis) {
+  const versions = await /** @type {Promise<number[]>} */ (c.get(subjectPath(subject) + '/versions')).catch((err) => {
+    if (err instanceof ApiError && err.status === 404) return [];
+    throw err;
+  });
+  basis.check('the subject', stateOf(versions));
+}
 
 /** @param {Context} c */
 export function show(c) {
@@ -54,7 +73,7 @@ export function show(c) {
       subjects.length ? rows : empty('No schemas yet. By default, serializers register their schema when they produce the first message.'),
     ];
   });
-  const create = () => register(c, '', '');
+  const create = () => register(c, '', null, []);
   const createsAny = !c.readOnly && (c.may('schemas:write') || c.may('all-subjects:write'));
   // The cluster does not reveal which subjects an ACL allows.
   const createsSome = !createsAny && !c.readOnly && h('p', { class: 'muted note-below' },
@@ -111,9 +130,13 @@ function showSubject(c, subject) {
     own: await /** @type {Promise<RegistryConfig>} */ (c.get(configPath)).catch(() => null),
     global: await globalConfig(c),
   });
-  /** @type {(level: string) => Promise<void>} */
-  const setLevel = async (level) => {
+  /** @type {(level: string, seen: RegistryConfig | null) => Promise<void>} */
+  const setLevel = async (level, seen) => {
     try {
+      const { own } = await load();
+      if (JSON.stringify(own) !== JSON.stringify(seen)) {
+        throw new Error(`The level changed to ${own ? levelOf(own) : 'the default'} in the meantime. Select yours again.`);
+      }
       await (level ? c.send('PUT', configPath, { compatibility: level }) : c.send('DELETE', configPath));
       toast('Compatibility level updated.');
     } catch (err) {
@@ -130,10 +153,11 @@ function showSubject(c, subject) {
     if (isOnlyVersion) navigate(link(c, 'schemas'));
     else await refresh();
   });
-  const deleteSubject = () => confirmByName({
+  const deleteSubject = (/** @type {Basis} */ basis) => confirmByName({
     name: subject, title: `Delete subject ${subject}?`, label: 'Delete subject',
     text: 'All versions will be soft-deleted. Messages that use them can still be deserialized.',
   }, async () => {
+    if (!isUnconfirmed(path)) await checkVersions(c, subject, basis);
     await c.send('DELETE', path);
     navigate(link(c, 'schemas'));
   });
@@ -155,15 +179,16 @@ function showSubject(c, subject) {
         h('p', { class: 'muted summary' }, `Schema ID ${b.id}, ${b.schemaType ?? 'AVRO'}`,
           b.references?.map((r, i) => [i ? ', ' : ', references ', h('a', { class: 'link', href: link(c, 'schemas', r.subject) }, r.subject)]), '. ', same ? null : legend),
         c.readOnly ? null : h('div', { class: 'tools' },
-          button('Create new version', () => register(c, subject, pretty(b), b.schemaType)),
+          button('Create new version', () => register(c, subject, b, versions)),
           button(`Delete version ${b.version}`, () => deleteVersion(b.version, versions.length === 1), { class: 'danger' }),
-          button('Delete subject', deleteSubject, { class: 'danger' })),
+          button('Delete subject', () => deleteSubject(new Basis(stateOf(versions))), { class: 'danger' })),
         versionViews(c, subject, a, b));
     };
     const compare = () => showVersions().catch((err) => render(content, h('div', { class: 'note bad' }, errorMessage(err))));
     const left = versionSelect('Compare with', 'from', versions.at(-2) ?? latest), right = versionSelect('Version', 'to', latest);
     /** @type {HTMLSelectElement} */
-    const level = h('select', { 'aria-label': 'Compatibility', disabled: c.readOnly, onchange: () => setLevel(level.value) },
+    const level = h('select',
+      { 'aria-label': 'Compatibility', disabled: c.readOnly, onchange: () => setLevel(level.value, own) },
       h('option', { value: '' }, `Global default (${levelOf(global)})`),
       Object.entries(compatibilityLevels).map(([id, title]) => h('option', { value: id, title, selected: own && levelOf(own) === id }, id)));
     compare();
@@ -189,28 +214,56 @@ function reasons(messages) {
   return out;
 }
 
+/** @param {Compatibility} result */
+const verdict = ({ is_compatible, messages }) => h('ul', { class: 'checks' }, is_compatible
+  ? h('li', null, h('span', { class: 'tag on' }, 'compatible'), ' The schema can be registered.')
+  : [h('li', null, h('span', { class: 'tag bad' }, 'incompatible')),
+    reasons(messages ?? []).map((m) => h('li', { class: 'error' }, m))]);
+
+/** @param {string} text */
+const parseReferences = (text) => text.split('\n').filter((line) => line.trim()).map((line) => {
+  const [, name, subject, version] = /^(.+)=(.+):(-?\d+)$/.exec(line.trim()) ?? [];
+  if (!name) throw new Error(`Invalid reference “${line}”. Enter NAME=SUBJECT:VERSION.`);
+  return { name: name.trim(), subject: subject.trim(), version: Number(version) };
+});
+
+/** @param {Context} c @param {string} subject */
+const checkIsNew = (c, subject) => checkVersions(c, subject, new Basis(stateOf([]))).catch((err) => {
+  if (!(err instanceof ApiError && err.conflict.length)) throw err;
+  throw new Error(`The subject ${subject} already exists. Choose another name, or create a new version on its page.`);
+});
+
 /**
  * Opens the dialog that registers a schema.
- * @param {Context} c @param {string} subject @param {string} text @param {string} [initialType]
+ * @param {Context} c @param {string} subject @param {SchemaVersion | null} from The version to start from.
+ * @param {number[]} versions
  */
-function register(c, subject, text, initialType = 'AVRO') {
+function register(c, subject, from, versions) {
+  const text = from ? pretty(from) : '', initialType = from?.schemaType ?? 'AVRO', basis = new Basis(stateOf(versions));
   dialog(subject ? 'New version of ' + subject : 'Create schema', (close) => {
     const name = h('input', { value: subject, required: true, readonly: !!subject, placeholder: 'orders-value', autofocus: !subject });
     const schema = h('textarea', { rows: 16, class: 'mono', value: text, required: true, autofocus: !!subject, spellcheck: 'false' });
     const type = h('select', null, ['AVRO', 'JSON', 'PROTOBUF'].map((t) => h('option', { selected: t === initialType }, t)));
-    const result = h('ul', { class: 'checks', 'aria-live': 'polite' });
-    const body = () => ({ schema: schema.value, schemaType: type.value });
+    const lines = from?.references?.map((r) => `${r.name}=${r.subject}:${r.version}`) ?? [];
+    const references = h('textarea', { rows: 2, class: 'mono', spellcheck: 'false', value: lines.join('\n') });
+    const result = outcome();
+    const body = () => ({ schema: schema.value, schemaType: type.value, references: parseReferences(references.value) });
+    /** @returns {Promise<Compatibility>} */
+    const compatibility = async () => (
+      c.send('POST', `/registry/compatibility/subjects/${encodeURIComponent(name.value)}/versions?verbose=true`, body()));
     const check = async () => {
-      /** @type {Compatibility} */
-      const { is_compatible, messages } = await c.send('POST', `/registry/compatibility/subjects/${encodeURIComponent(name.value)}/versions?verbose=true`, body());
-      render(result, is_compatible
-        ? h('li', null, h('span', { class: 'tag on' }, 'compatible'), ' The schema can be registered.')
-        : [h('li', null, h('span', { class: 'tag bad' }, 'incompatible')), reasons(messages ?? []).map((m) => h('li', { class: 'error' }, m))]);
-      return is_compatible;
+      const pending = compatibility();
+      await result.show(() => pending.then(verdict, () => null)); // The caller reports the error.
+      return (await pending).is_compatible;
     };
-    return form('Register', [field('Subject', name, 'Usually the topic name followed by -key or -value.'), field('Type', type), field('Schema', schema), result], async () => {
+    return form('Register', [
+      field('Subject', name, 'Usually the topic name followed by -key or -value.'), field('Type', type),
+      field('Schema', schema), field('References', references, 'One per line, as NAME=SUBJECT:VERSION.'), result.element,
+    ], async () => {
+      const path = subjectPath(name.value) + '/versions';
+      if (!isUnconfirmed(path)) await (subject ? checkVersions(c, subject, basis) : checkIsNew(c, name.value));
       if (!await check()) throw new Error('The schema is incompatible. Change the schema or the compatibility level of the subject.');
-      await c.send('POST', subjectPath(name.value) + '/versions', body());
+      await c.send('POST', path, body());
       close();
       navigate(link(c, 'schemas', name.value));
     }, [button('Cancel', close), asyncButton('Check compatibility', check)]);

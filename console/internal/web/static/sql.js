@@ -4,7 +4,7 @@
 import { query, stream } from './api.js';
 import { button, errorMessage, h, render, select } from './dom.js';
 import { number } from './format.js';
-import { apiUrl, link, poll } from './page.js';
+import { apiUrl, link, poll, updateQuery } from './page.js';
 import { createEditor } from './sql-editor.js';
 import { graph, selectFrom } from './sql-graph.js';
 import { remember, showHistory } from './sql-history.js';
@@ -29,7 +29,9 @@ export function show(c) {
 
 /** @param {Context} c */
 function editor(c) {
-  draft = c.query.get('q') ?? draft;
+  const linked = c.query.get('q') ?? '';
+  if (!draft.trim()) draft = linked;
+  updateQuery({ q: '' }); // Back must not insert it again.
   const start = select([['', 'Start: default'], ['earliest', 'Start: earliest'], ['latest', 'Start: latest']]);
   start.ariaLabel = 'Where new queries start';
   const results = h('div', { class: 'sql-results' }), status = h('small', { role: 'status' }, 'Ctrl+Enter runs the selection, or everything. Ctrl+Space completes.');
@@ -47,6 +49,7 @@ function editor(c) {
   const action = button('Run', toggle, { class: 'main' });
   /** @type {Editor} */
   const input = createEditor(draft, { change: (text) => (draft = text), run: toggle, stop: () => running?.abort() }, c.signal);
+  if (linked && draft !== linked) input.append(linked); // It is selected, so Run does not repeat the draft.
   const insert = (/** @type {SqlSource} */ source) => input.append(selectFrom(source));
   const load = async () => {
     /** @type {SqlCatalog} */
@@ -123,7 +126,18 @@ async function execute(c, input, start, results, signal) {
     if (!signal.aborted) results.append(h('p', { class: 'note bad wrap', role: 'alert' }, errorMessage(err)));
   }
   table?.end();
+  if (outcome === 'Done.' && endsWithSetting(ksql)) {
+    results.append(h('p', { class: 'note wrap', role: 'alert' }, 'The last statement had no effect. SET, UNSET and ',
+      'DEFINE apply only to the statements that follow them in the same run. Run them together.'));
+    return 'Not applied.';
+  }
   return outcome;
+}
+
+/** @param {string} script */
+function endsWithSetting(script) {
+  const bare = script.replace(/'[^']*'|`[^`]*`|"[^"]*"|--.*|\/\*[^]*?\*\//g, ' ');
+  return /^\s*(set|unset|define)\b/i.test(bare.split(';').findLast((statement) => statement.trim()) ?? '');
 }
 
 /** @param {SqlFailure} failure @param {Editor} input */
@@ -131,7 +145,7 @@ function failureView({ message, line, column }, input) {
   const reveal = () => {
     const lines = input.text().split('\n');
     const at = lines.slice(0, line - 1).reduce((n, text) => n + text.length + 1, 0) + [...(lines[line - 1] ?? '')].slice(0, column - 1).join('').length;
-    input.select(at, at + (/^\w+/.exec(input.text().slice(at))?.[0].length ?? 1));
+    input.select(at, at); // Run would execute only a selected word.
   };
   return h('p', { class: 'note bad wrap', role: 'alert' }, button(`Line ${line}, column ${column}`, reveal, { class: 'plain' }), ': ', message);
 }

@@ -3,6 +3,7 @@
 /** @import { Flow, FlowNode, FlowUses } from './flow-view.js' */
 /** @import { Context } from './page.js' */
 import { query } from './api.js';
+import { basedOn } from './conflict.js';
 import { confirmByName, errorMessage, h, render } from './dom.js';
 import { flowRenderer, gapNote, stateTag, unlisted, useTables } from './flow-view.js';
 import { link, navigate, poll } from './page.js';
@@ -26,10 +27,11 @@ export function topicFlow(c, name) {
  */
 export async function deleteTopic(c, name) {
   const details = h('div', { class: 'impact', 'aria-live': 'polite' }, h('p', { class: 'muted' }, 'Checking what uses this topic…'));
+  const path = `/topics/${encodeURIComponent(name)}`, send = basedOn(c, path + '/state');
   const submit = confirmByName({
     name, details, title: `Delete topic ${name}?`, label: 'Delete topic', text: 'The topic, its messages and its configuration will be permanently deleted.',
   }, async () => {
-    await c.send('DELETE', `/topics/${encodeURIComponent(name)}`);
+    await send('DELETE', path);
     navigate(link(c, 'topics'));
   }).querySelector('[type=submit]');
   submit?.toggleAttribute('disabled', true);

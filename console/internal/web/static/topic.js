@@ -5,6 +5,7 @@
 import { resourceAcls } from './acls.js';
 import { chart } from './charts.js';
 import { configTable } from './configs.js';
+import { basedOn } from './conflict.js';
 import { asyncButton, breakable, button, confirmByName, dialog, errorMessage, field, foldButton, form, h, render, toast } from './dom.js';
 import { ago, bytes, count, messageCount, number, rate, timeLag } from './format.js';
 import { importFile } from './import.js';
@@ -171,10 +172,11 @@ function producers(c, path) {
 
 /** @param {Context} c @param {string} name @param {string} path */
 function actions(c, name, path) {
-  const emptyTopic = () => confirmByName({
+  const emptyTopic = () => confirmEmpty(basedOn(c, path + '/state'));
+  const confirmEmpty = (/** @type {ReturnType<typeof basedOn>} */ send) => confirmByName({
     name, title: `Delete all messages in ${name}?`, label: 'Delete messages', text: 'All messages will be permanently deleted. The topic and its configuration remain.',
   }, async () => {
-    await c.send('POST', path + '/empty');
+    await send('POST', path + '/empty');
     dispatchEvent(new Event('messages-changed'));
   });
   return h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
@@ -190,7 +192,7 @@ function actions(c, name, path) {
 async function addPartitions(c, path) {
   /** @type {Topic} */
   const t = await c.get(path);
-  const n = t.partitions.length;
+  const n = t.partitions.length, send = basedOn(c, path + '/state');
   dialog('Add partitions', (close) => {
     const total = h('input', { type: 'number', min: n + 1, value: n + 1, required: true, autofocus: true });
     return form('Add partitions', [
@@ -198,7 +200,7 @@ async function addPartitions(c, path) {
         'so consumers may see new messages for a key before older ones. This cannot be undone.'),
       field('Total number of partitions', total),
     ], async () => {
-      await c.send('POST', path + '/partitions', { count: Number(total.value) });
+      await send('POST', path + '/partitions', { count: Number(total.value) });
       close();
       navigate(link(c, 'topics', t.name, 'partitions'));
     }, button('Cancel', close));
@@ -218,14 +220,21 @@ async function changeReplicas(c, path) {
       if (!selected.length) throw new Error('Select at least one broker.');
       return { replicas: Number(factor.value), nodes: selected.length === brokers.length ? [] : selected };
     };
+    const single = h('input', { type: 'checkbox' });
+    const risk = h('label', { class: 'check', hidden: true }, single, 'Keep one copy, which is lost if its disk fails');
+    /** @type {object | undefined} The plan that the dialog shows. */
+    let seen;
     let latest = 0, timer = 0; // Responses to earlier previews are ignored.
     const preview = async () => {
       const id = ++latest;
       clearTimeout(timer);
+      single.required = Number(factor.value) === 1 && t.replicas > 1;
+      risk.hidden = !single.required;
       try {
-        /** @type {ReassignmentPlan} */
+        /** @type {ReassignmentPlan & {seen: object}} */
         const p = await c.send('POST', path + '/replicas?dry=1', body());
         if (id !== latest) return;
+        seen = p.seen;
         render(plan, p.moves.length ? [
           h('p', null, `${count(p.moves.length, 'partition')} will be reassigned, and ${bytes(p.bytes)} will be copied between brokers.`),
           table([{ text: 'Partition', class: 'num' }, 'Current replicas', 'New replicas'], p.moves.slice(0, 50).map((m) => [String(m.partition), m.from.join(', '), m.to.join(', ')])),
@@ -235,11 +244,20 @@ async function changeReplicas(c, path) {
       }
       if (id === latest && plan.isConnected) timer = setTimeout(preview, 2000); // The assignment can change while the dialog is open.
     };
-    const fields = h('div', { class: 'stack', oninput: preview }, field('Replication factor', factor), brokers.length > 1 ? h('fieldset', null, h('legend', null, 'Eligible brokers'),
+    let previewed = Promise.resolve();
+    const oninput = () => {
+      seen = undefined;
+      render(plan);
+      previewed = preview();
+    };
+    const fields = h('div', { class: 'stack', oninput }, field('Replication factor', factor),
+      brokers.length > 1 ? h('fieldset', null, h('legend', null, 'Eligible brokers'),
       brokers.map((b) => h('label', { class: 'check' }, b.checkbox, `${b.id}${b.rack ? ` (rack ${b.rack})` : ''}`))) : null);
     const limit = field('Throttle (MB/s)', throttle, 'Maximum rate at which each broker copies replicas.');
-    return form('Reassign', [fields, limit, plan], async () => {
-      await c.send('POST', path + '/replicas', { ...body(), throttle: Math.ceil(Number(throttle.value) * 1e6) });
+    return form('Reassign', [fields, limit, plan, risk], async () => {
+      await previewed;
+      const bytesPerSecond = Math.ceil(Number(throttle.value) * 1e6);
+      await c.send('POST', path + '/replicas', { ...body(), seen, throttle: bytesPerSecond });
       close();
       navigate(link(c, 'topics', t.name, 'partitions'));
     }, button('Cancel', close));

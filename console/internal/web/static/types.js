@@ -193,13 +193,20 @@
 /** @typedef {{principal: string, host: string, resource: string, name: string, pattern: string, operation: string, permission: string}} Acl */
 /** @typedef {{name: string, mechanisms: string[] | null}} User */
 /** @typedef {{who: string, of: Record<string, string>, values: Partial<Record<string, number>>}} Quota */
-/** @typedef {{rules: Acl[], rulesError: string, rulesWarning?: string, users: User[], usersError: string, quotas: Quota[], quotasError: string}} Access */
+/**
+ * @typedef {{rules: Acl[], rulesError: string, rulesWarning?: string, users: User[], usersError: string,
+ *   superUsers: string[], quotas: Quota[], quotasError: string}} Access
+ */
 /** @typedef {{access: string[], removable: string[], lastAdministrator: boolean, invalidName: string}} UserAccess */
 /** @typedef {{allowed: boolean, why: string, notes?: string[]}} AccessDecision */
 
 // The Schema Registry's REST API.
 
-/** @typedef {{id: number, version: number, schema: string, schemaType?: string, references?: {subject: string}[]}} SchemaVersion */
+/** @typedef {{name: string, subject: string, version: number}} SchemaReference */
+/**
+ * @typedef {{id: number, version: number, schema: string, schemaType?: string,
+ *   references?: SchemaReference[]}} SchemaVersion
+ */
 /** @typedef {{name: string, depth: number, type: string, required?: boolean, default?: string, doc?: string, recursive?: boolean}} SchemaField The console derives it from a schema. */
 /** @typedef {{compatibilityLevel?: string, compatibility?: string}} RegistryConfig */
 /** @typedef {{is_compatible: boolean, messages?: string[]}} Compatibility */

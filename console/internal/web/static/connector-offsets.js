@@ -1,0 +1,104 @@
+// The offsets of a connector, and the dialogs that change them.
+/** @import { Child } from './dom.js' */
+/** @import { Context } from './page.js' */
+/** @import { ConnectorOffset } from './types.js' */
+import { isUnconfirmed } from './api.js';
+import { Basis } from './conflict.js';
+import { button, confirmByName, dialog, errorMessage, field, form, h, select } from './dom.js';
+import { link, navigate, table } from './page.js';
+
+const rowsMax = 200;
+
+/** @param {string} name */
+export const connectorPath = (name) => `/connect/connectors/${encodeURIComponent(name)}`;
+
+/**
+ * Describes a connector's partition or offset.
+ * @param {Record<string, unknown> | null} fields
+ */
+const describe = (fields) => Object.entries(fields ?? {})
+  .map(([k, v]) => `${k.replace(/^kafka_/, '')} ${typeof v === 'object' ? JSON.stringify(v) : String(v)}`).join(', ');
+
+/** @param {ConnectorOffset[]} offsets */
+export const offsetTable = (offsets) => table(['Partition', 'Offset'], offsets.slice(0, rowsMax).map((o) => (
+  [o.partition, o.offset].map((fields) => h('code', { class: 'wrap' }, describe(fields) || 'none'))
+)), { label: 'Offsets' });
+
+/** @param {ConnectorOffset[]} offsets */
+const stateOf = (offsets) => Object.fromEntries(offsets.map((o) => [describe(o.partition), describe(o.offset)]));
+
+/** @param {Context} c @param {string} name */
+async function loadOffsets(c, name) {
+  /** @type {{offsets?: ConnectorOffset[]}} */
+  const { offsets = [] } = await c.get(connectorPath(name) + '/offsets');
+  return offsets;
+}
+
+/** @param {Context} c @param {string} name @param {Basis} basis @param {string} method @param {object} [body] */
+async function change(c, name, basis, method, body) {
+  const path = connectorPath(name) + '/offsets';
+  if (!isUnconfirmed(path)) basis.check('the offsets', stateOf(await loadOffsets(c, name)));
+  await c.send(method, path, body);
+}
+
+/** @param {Context} c @param {string} name @param {ConnectorOffset[]} offsets */
+export function resetOffsets(c, name, offsets) {
+  const basis = new Basis(stateOf(offsets));
+  confirmByName({
+    name, title: `Reset the offsets of ${name}?`, label: 'Reset offsets',
+    text: 'When the connector resumes, it will start from the beginning and copy all data again.',
+  }, () => change(c, name, basis, 'DELETE'));
+}
+
+/**
+ * Opens the dialog that sets one offset of a sink, which need not have committed any.
+ * @param {Context} c @param {string} name @param {ConnectorOffset[]} offsets @param {string} topics
+ */
+export function setSinkOffset(c, name, offsets, topics) {
+  const basis = new Basis(stateOf(offsets));
+  dialog('Set offset', (close) => {
+    const topic = h('input', { required: true, value: topics.includes(',') ? '' : topics.trim() });
+    const [partition, offset] = [0, 1].map(() => h('input', { type: 'number', min: 0, required: true }));
+    return form('Set offset', [
+      field('Topic', topic), field('Partition', partition),
+      field('Next offset', offset, 'To skip a record that fails, enter its offset plus 1.'),
+    ], async () => {
+      await change(c, name, basis, 'PATCH', { offsets: [{
+        partition: { kafka_topic: topic.value.trim(), kafka_partition: Number(partition.value) },
+        offset: { kafka_offset: Number(offset.value) },
+      }] });
+      close();
+    }, button('Cancel', close));
+  });
+}
+
+/**
+ * Starts a connector that was created as stopped. Connect keeps the offsets of a deleted connector, and a new
+ * connector with its name would skip the data before them. The user therefore decides about any offsets.
+ * @param {Context} c @param {string} name
+ */
+export async function startNewConnector(c, name) {
+  const path = connectorPath(name), show = () => navigate(link(c, 'connectors', name));
+  const start = () => c.send('PUT', path + '/resume').then(show);
+  /** @type {Child} */
+  let found;
+  try {
+    const offsets = await loadOffsets(c, name);
+    found = offsets.length > 0 && [h('p', null, 'An earlier connector with this name has left offsets.'),
+      h('div', { class: 'plan' }, offsetTable(offsets))];
+  } catch (err) {
+    found = h('p', null, 'An earlier connector may have left offsets, which cannot be read: ', errorMessage(err));
+  }
+  if (!found) return start();
+  dialog('Where should the connector start?', () => {
+    const from = select([
+      ['', 'Select…'], ['beginning', 'At the beginning: delete the offsets, and copy all data'],
+      ['offsets', 'At these offsets: skip the earlier data'],
+    ]);
+    from.required = true;
+    return form('Start', [found, field('Start', from)], async () => {
+      if (from.value === 'beginning' && !isUnconfirmed(path + '/resume')) await c.send('DELETE', path + '/offsets');
+      await start();
+    }, button('Leave it stopped', show));
+  }, { to: ['Connector ', h('b', null, name)] });
+}
