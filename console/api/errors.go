@@ -201,6 +201,11 @@ func connectionFailure(err error) (raw error, reason string) {
 			return end, "the connection was closed before the response was complete"
 		}
 	}
+	for cause := err; cause != nil; cause = errors.Unwrap(cause) {
+		if strings.HasPrefix(cause.Error(), "the broker connection has died") { // the library exports no value
+			return cause, "the broker closed the connection"
+		}
+	}
 	return nil, ""
 }
 

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -34,6 +35,7 @@ func TestErrorsHaveCauseAndRemedy(t *testing.T) {
 		{shards(refused), "broker 2: the connection to 127.0.0.1:9 failed (connection refused); check the Brokers"},
 		{shards(kerr.NotLeaderForPartition), "(NOT_LEADER_FOR_PARTITION); try again"},
 		{fmt.Errorf("read: %w", io.EOF), "read: the connection was closed before the response was complete; check"},
+		{shards(errors.New("the broker connection has died and")), "broker 2: the broker closed the connection; check"},
 		{context.DeadlineExceeded, "the request timed out; check"},
 		{&url.Error{Op: "Get", URL: "http://registry", Err: refused}, "refused); check on the Services page"},
 		{kerr.TopicAuthorizationFailed, "moldau acl add --allow ann --operation write --topic orders"},

@@ -67,7 +67,7 @@ func (o colleague) opens(prepare func(string), page, button string, fields ...st
 	return func(b *tab, name string) {
 		prepare(name)
 		b.visit(strings.Split(strings.ReplaceAll(page, "NAME", name), "/")...)
-		b.click(button)
+		b.press(button)
 		b.until("the dialog", `!!document.querySelector('dialog[open]')`)
 		for i := 0; i < len(fields); i += 2 {
 			b.fill(fields[i], strings.ReplaceAll(fields[i+1], "NAME", name))
@@ -124,7 +124,7 @@ func (o colleague) setting(c writeCase, prepare func(string), page, path, proper
 }
 
 func (o colleague) topicCases() []writeCase {
-	topic, recreate := o.does(createTopic, addRecord), o.does("DELETE /topics/NAME", createTopic, addRecord)
+	topic, recreate := o.does(createTopic, addRecord), o.does("DELETE /topics/NAME", createTopic)
 	canDelete := hasState + ` && !document.querySelector('dialog [type=submit]').disabled`
 	return []writeCase{{
 		name: "create topic", routes: []string{"POST /topics"}, submit: "Create",

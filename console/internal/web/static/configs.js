@@ -107,6 +107,8 @@ function edit(c, path, entry, refresh) {
       h('small', null, /retention|cleanup|compaction|segment/.test(entry.name)
         ? manualLink(c, 'Manual: retention and compaction', 'configure-retention-and-compaction')
         : manualLink(c, 'Manual: configuration', 'reference/configuration')),
-    ], () => apply(typed()), [button('Cancel', close), (entry.own || isShared) && asyncButton('Reset to default', reset)]);
+    ], () => apply(typed()), [
+      button('Cancel', close), (entry.own || isShared) && asyncButton('Reset to default', reset),
+    ]);
   });
 }

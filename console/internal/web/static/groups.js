@@ -225,7 +225,8 @@ async function resetOffsets(c, name) {
             omitted ? ` ${count(omitted, 'partition')} without a committed offset cannot be shifted.` : ''),
           table(['Topic', { text: 'Partition', class: 'num' }, { text: 'Current offset', class: 'num' }, { text: 'New offset', class: 'num' }],
             moves.slice(0, previewRowsMax).map((m) => [m.topic, String(m.partition), m.from < 0 ? 'none' : number(m.from), number(m.to)])),
-          moves.length > previewRowsMax ? h('small', null, `Showing the first ${previewRowsMax} of ${count(moves.length, 'partition')}.`) : null,
+          moves.length > previewRowsMax
+            && h('small', null, `Showing the first ${previewRowsMax} of ${count(moves.length, 'partition')}.`),
         ];
       });
     };

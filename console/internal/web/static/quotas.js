@@ -77,7 +77,7 @@ export function editQuota(c, existing, refresh, username) {
         const text = inputs[i].value.trim();
         if (!limitFields[i].hidden && text !== String(existing?.values[key] ?? '')) values[key] = text || null;
       });
-      if (!Object.keys(values).length) throw new Error(existing ? 'No limit has changed.' : 'Enter at least one limit.');
+      if (!Object.keys(values).length) throw new Error(existing ? 'Change a limit.' : 'Enter at least one limit.');
       const given = (/** @type {HTMLInputElement} */ input) => (input.closest('[hidden]') ? undefined : input.value);
       const entity = existing?.of ?? { user: given(user), client: given(client), ip: given(ip) };
       await basis.send((seen) => c.send('POST', '/quotas', { values, seen, ...entity }));

@@ -135,7 +135,8 @@ function showSubject(c, subject) {
     try {
       const { own } = await load();
       if (JSON.stringify(own) !== JSON.stringify(seen)) {
-        throw new Error(`The level changed to ${own ? levelOf(own) : 'the default'} in the meantime. Select yours again.`);
+        const current = own ? levelOf(own) : 'the default';
+        throw new Error(`The level changed to ${current} in the meantime. Select yours again.`);
       }
       await (level ? c.send('PUT', configPath, { compatibility: level }) : c.send('DELETE', configPath));
       toast('Compatibility level updated.');
@@ -247,10 +248,11 @@ function register(c, subject, from, versions) {
     const lines = from?.references?.map((r) => `${r.name}=${r.subject}:${r.version}`) ?? [];
     const references = h('textarea', { rows: 2, class: 'mono', spellcheck: 'false', value: lines.join('\n') });
     const result = outcome();
-    const body = () => ({ schema: schema.value, schemaType: type.value, references: parseReferences(references.value) });
+    const body = () => (
+      { schema: schema.value, schemaType: type.value, references: parseReferences(references.value) });
     /** @returns {Promise<Compatibility>} */
-    const compatibility = async () => (
-      c.send('POST', `/registry/compatibility/subjects/${encodeURIComponent(name.value)}/versions?verbose=true`, body()));
+    const compatibility = async () => c.send('POST',
+      `/registry/compatibility/subjects/${encodeURIComponent(name.value)}/versions?verbose=true`, body());
     const check = async () => {
       const pending = compatibility();
       await result.show(() => pending.then(verdict, () => null)); // The caller reports the error.
@@ -258,7 +260,8 @@ function register(c, subject, from, versions) {
     };
     return form('Register', [
       field('Subject', name, 'Usually the topic name followed by -key or -value.'), field('Type', type),
-      field('Schema', schema), field('References', references, 'One per line, as NAME=SUBJECT:VERSION.'), result.element,
+      field('Schema', schema), field('References', references, 'One per line, as NAME=SUBJECT:VERSION.'),
+      result.element,
     ], async () => {
       const path = subjectPath(name.value) + '/versions';
       if (!isUnconfirmed(path)) await (subject ? checkVersions(c, subject, basis) : checkIsNew(c, name.value));

@@ -110,7 +110,11 @@ func outputRate(n *Node) *float64 {
 }
 
 func firstLine(text string) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	line, rest, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	if strings.HasSuffix(line, ":") { // the cause is on the next line
+		cause, _, _ := strings.Cut(strings.TrimSpace(rest), "\n")
+		line += " " + cause
+	}
 	if runes := []rune(line); len(runes) > errorRunesMax {
 		return string(runes[:errorRunesMax]) + "…"
 	}
