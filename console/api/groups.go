@@ -131,18 +131,13 @@ func resetOffsets(r *request) (any, error) {
 		Partitions []int32 `json:"partitions"` // empty means all
 		To         string  `json:"to"`         // start, end, time, offset, by
 		At         string  `json:"at"`         // a timestamp
-		Offset     *int64  `json:"offset"`     // for offset and by
+		Offset     int64   `json:"offset"`     // for offset and by
 		Seen       state   `json:"seen"`       // from the dry run
 	}
 	if err := body(r, &params); err != nil {
 		return nil, err
 	}
-	target := offsets.Target{Kind: offsets.Kind(params.To)}
-	if params.Offset != nil {
-		target.Value = *params.Offset
-	} else if target.Kind == offsets.Offset || target.Kind == offsets.By {
-		return nil, badRequest("enter an offset or a number of messages")
-	}
+	target := offsets.Target{Kind: offsets.Kind(params.To), Value: params.Offset}
 	if !target.Kind.Valid() {
 		return nil, badRequest("to must be start, end, time, offset or by")
 	}
