@@ -226,7 +226,7 @@ func (o colleague) securityCases() []writeCase {
 		applied: hasQuota, interfere: quota("777"), conflict: "777",
 	}, {
 		name: "edit quota", routes: []string{"POST /quotas"}, submit: "Save",
-		open:    o.opens(quota("5.5"), "access/NAME", "Edit quota", "Producer byte rate", "2000000"),
+		open:    o.opens(quota("5"), "access/NAME", "Edit quota", "Producer byte rate", "2000000"),
 		applied: hasQuota, interfere: quota("777"), conflict: "777",
 	}, {
 		name: "delete quota", routes: []string{"POST /quotas"}, submit: "Delete quota",
