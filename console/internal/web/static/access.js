@@ -53,7 +53,6 @@ function principals(a) {
     return p;
   };
   for (const user of a.users) entry('User:' + user.name).mechanisms = user.mechanisms ?? [];
-  a.superUsers.forEach(entry);
   for (const acl of a.rules) entry(acl.principal).acls.push(acl);
   for (const quota of a.quotas) if (quota.of.user) entry('User:' + quota.of.user);
   return [...all.values()].sort((p, q) => p.principal.localeCompare(q.principal));
