@@ -37,7 +37,9 @@ func importRecords(r *request) (any, error) {
 	}
 	r.about = fmt.Sprintf("%s (%s)", r.PathValue("topic"), plural(count, "message"))
 	if r.URL.Query().Get("dry") != "" {
-		return map[string]any{"records": count, "first": first, "ignored": orEmpty(in.file.Ignored)}, nil
+		return map[string]any{
+			"records": count, "tombstones": in.tombstones, "first": first, "ignored": orEmpty(in.file.Ignored),
+		}, nil
 	}
 	written, err := in.produce()
 	if err != nil {
@@ -52,6 +54,8 @@ type fileImport struct {
 	file    recordfile.File
 	columns cells.Columns // nil unless a schema gives CSV cells their types
 	encode  func(*recordfile.Entry) error
+
+	tombstones int // counted by check
 }
 
 func (r *request) openImport() (*fileImport, error) {
@@ -121,6 +125,9 @@ func (in *fileImport) check() (count int, first []records.View, err error) {
 		if count < previewMax {
 			shown := plain
 			first = append(first, shown.View(nil, false))
+		}
+		if e.Value == nil {
+			in.tombstones++
 		}
 		count++
 		return nil

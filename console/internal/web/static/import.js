@@ -4,9 +4,8 @@
 import { query } from './api.js';
 import { button, dialog, errorMessage, field, form, h, render, select, toast } from './dom.js';
 import { count } from './format.js';
+import { importPreview } from './import-preview.js';
 import { manualLink } from './manual-link.js';
-import { oneLine } from './message-table.js';
-import { table } from './page.js';
 import { subjectFields } from './produce.js';
 
 /** @type {[string, string][]} */
@@ -38,12 +37,8 @@ export function importFile(c, path) {
       if (!file.files?.length) return render(plan);
       render(plan, h('p', { class: 'muted' }, 'Reading the file…'));
       try {
-        const { records, first, ignored } = await upload(true);
-        if (id !== latest) return;
-        render(plan,
-          h('p', null, h('b', null, `${count(records, 'message')} will be imported.`), ignored?.length ? ` Ignored columns: ${ignored.join(', ')}.` : ''),
-          table([{ text: 'Key', class: 'clip key' }, { text: 'Value', class: 'clip' }],
-            (first ?? []).map((m) => [h('code', null, oneLine(m.key)), h('code', null, oneLine(m.value))]), { label: 'Preview' }));
+        const result = await upload(true);
+        if (id === latest) render(plan, importPreview(result));
       } catch (err) {
         if (id === latest) render(plan, h('p', { class: 'error' }, errorMessage(err)));
       }

@@ -142,7 +142,10 @@
 /** @typedef {{found: number, looked: number, total: number, bytes: number, ms: number, share: number, withheld?: number}} Progress */
 /** @typedef {{records?: Message[], progress: Progress, done?: boolean}} SearchUpdate */
 /** @typedef {{to: Record<string, number>, unknown: number, skipped?: Record<string, number>, removed?: boolean, progress: Progress, done?: boolean}} RedriveUpdate */
-/** @typedef {{records: number, first?: Message[] | null, ignored?: string[]}} ImportResult Only a dry run has `first` and `ignored`. */
+/**
+ * @typedef {{records: number, tombstones?: number, first?: Message[] | null, ignored?: string[]}} ImportResult
+ * Only a dry run has more than `records`.
+ */
 
 // Consumer groups.
 
