@@ -2,6 +2,7 @@
 package cells
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,9 +18,13 @@ import (
 type column struct {
 	text      bool // any string, so its cells stay unchanged
 	scalar    bool // a number or a boolean
+	fraction  bool // a number that need not be an integer
+	timestamp bool // a Protobuf timestamp
 	structure bool // an array or an object
 	nullable  bool
 	optional  bool
+	// name is set if a column may have the name of the field in any case.
+	name string
 }
 
 // Columns holds the fields of a schema by name.
@@ -50,6 +55,7 @@ func Of(s schema.Schema) Columns {
 			columns.addProtobuf(file.Messages().Get(0).Fields())
 		}
 	}
+	columns.addLowerCase()
 	return columns
 }
 
@@ -63,8 +69,10 @@ func (c *column) addAvro(t *schema.AvroType) {
 		c.nullable = true
 	case "string":
 		c.text = true
-	case "boolean", "int", "long", "float", "double":
+	case "boolean", "int", "long":
 		c.scalar = true
+	case "float", "double":
+		c.scalar, c.fraction = true, true
 	case "array", "map", "record":
 		c.structure = true
 	}
@@ -82,6 +90,7 @@ func (c *column) addJSON(s *jsonschema.Schema, depth int) {
 			c.nullable = c.nullable || name == "null"
 			c.text = c.text || name == "string"
 			c.scalar = c.scalar || name == "boolean" || name == "integer" || name == "number"
+			c.fraction = c.fraction || name == "number"
 			c.structure = c.structure || name == "array" || name == "object"
 		}
 	}
@@ -99,6 +108,8 @@ func (columns Columns) addProtobuf(fields protoreflect.FieldDescriptors) {
 			text:   f.Kind() == protoreflect.StringKind && !f.IsList(),
 			scalar: f.Message() == nil && f.Kind() != protoreflect.BytesKind, structure: f.IsList() || f.Message() != nil, optional: true,
 		}
+		c.fraction = f.Kind() == protoreflect.FloatKind || f.Kind() == protoreflect.DoubleKind
+		c.timestamp = !f.IsList() && f.Message() != nil && f.Message().FullName() == "google.protobuf.Timestamp"
 		columns[string(f.Name())], columns[f.JSONName()] = c, c
 	}
 }
@@ -112,6 +123,7 @@ func (columns Columns) Convert(row []byte) []byte {
 	}
 	var members []tree.Member
 	for _, m := range object.Members {
+		m.Name = cmp.Or(columns[strings.ToLower(m.Name)].name, m.Name)
 		c, known := columns[m.Name]
 		cell := strings.TrimSpace(m.Value.Text)
 		switch {
@@ -129,7 +141,31 @@ func (columns Columns) Convert(row []byte) []byte {
 	return object.Append(nil, func(number string) string { return number })
 }
 
+// addLowerCase adds an entry for the lower case of each name, unless another field has the same lower case.
+func (columns Columns) addLowerCase() {
+	spellings := map[string][]string{}
+	for name := range columns { //det:ok only single spellings are used
+		lower := strings.ToLower(name)
+		spellings[lower] = append(spellings[lower], name)
+	}
+	for lower, names := range spellings { //det:ok fills a map
+		if len(names) == 1 {
+			c := columns[names[0]]
+			c.name = names[0]
+			columns[lower] = c
+		}
+	}
+}
+
 func (c column) parse(cell string, fallback tree.Value) tree.Value {
+	if c.timestamp {
+		fallback.Text = strings.Replace(cell, " ", "T", 1)
+		return fallback
+	}
+	whole, decimals, _ := strings.Cut(cell, ".")
+	if !c.fraction && (decimals == "0" || decimals == "00") { // 3.000 can mean three thousand
+		cell = whole
+	}
 	if n, err := strconv.ParseInt(cell, 10, 64); err == nil { // JSON has no 007 or +7
 		cell = strconv.FormatInt(n, 10)
 	} else if strings.EqualFold(cell, "true") || strings.EqualFold(cell, "false") { // spreadsheets write TRUE

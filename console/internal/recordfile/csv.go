@@ -24,6 +24,7 @@ func openCSV(text string, whole bool) (f File, err error) {
 	if head == nil {
 		return f, errNoHeader
 	}
+	known := []string{"key", "value", "headers", "forms", "keybase64", "valuebase64"}
 	columns := map[string]int{}
 	for i, name := range head {
 		lower := strings.ToLower(name)
@@ -31,7 +32,7 @@ func openCSV(text string, whole bool) (f File, err error) {
 		case name == "":
 		case twice:
 			return f, fmt.Errorf("duplicate column %s", name)
-		case !whole && !slices.Contains([]string{"key", "value", "headers", "forms"}, lower):
+		case !whole && !slices.Contains(known, lower):
 			f.Ignored = append(f.Ignored, name)
 		default:
 			columns[lower] = i
@@ -130,12 +131,18 @@ func entryOf(columns map[string]int, row []string) (Entry, error) {
 		return Entry{}, errLongHeaders
 	}
 	forms := strings.Fields(raw("forms"))
-	has := func(form string) bool { return slices.Contains(forms, form) }
+	isListed := map[string]bool{}
+	for _, form := range forms {
+		isListed[form] = true
+	}
+	has := func(form string) bool { return isListed[form] }
 	cell := func(name string) string { return unguard(raw(name), has(formGuarded)) }
 	part := func(name string) (*string, string) {
 		switch text := cell(name); {
 		case has(name + ":binary"):
 			return nil, text
+		case has(name+":schema") && has(checksumForm(name, text)):
+			return &text, cell(name + "base64")
 		case text != "" || has(name+":empty"):
 			return &text, ""
 		}
@@ -157,10 +164,17 @@ func entryOf(columns map[string]int, row []string) (Entry, error) {
 				form = other
 			}
 		}
+		nameForm := "text"
+		if has(fmt.Sprintf("header%d:binary-name", i+1)) {
+			nameForm = "binary"
+			name += strings.Repeat("=", -len(name)&3)
+		}
+		l.HeaderNameForms = append(l.HeaderNameForms, nameForm)
 		l.Headers, l.HeaderForms = append(l.Headers, [2]string{name, value}), append(l.HeaderForms, form)
 	}
 	e, err := l.Entry()
-	e.KeyDecoded, e.ValueDecoded = has("key:schema"), has("value:schema")
+	e.KeyDecoded = has("key:schema") && e.Key != nil && !e.KeyBytes
+	e.ValueDecoded = has("value:schema") && e.Value != nil && !e.ValueBytes
 	return e, err
 }
 

@@ -1,7 +1,7 @@
 // Package recordfile exports records to files and imports them from files. It supports JSON lines
 // for programs and CSV for spreadsheets.
 //
-// Importing an exported JSON lines file restores the keys, values and headers byte for byte. The
+// Importing an exported file of either format restores the keys, values and headers byte for byte. The
 // reader also accepts the variants that editors and spreadsheets save. If a file is ambiguous, the
 // reader returns an error that names the line instead of guessing.
 //

@@ -5,13 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/moldau/moldau/console/records"
 )
 
 // jsonRecords reads a sequence of JSON values, regardless of line breaks. If the whole file is one
@@ -62,16 +57,15 @@ func nextValue(d *json.Decoder, data []byte) ([]byte, error) {
 }
 
 func jsonEntry(text []byte, line int, whole bool) (e Entry, err error) {
-	var fields map[string]json.RawMessage
+	var l *Line
 	if !whole {
 		if isConsumed(text) {
 			return e, fmt.Errorf("line %d comes from moldau consume --format json: copy its records with "+
 				"moldau produce --input-format json, or use each entire object as the value", line)
 		}
-		fields, err = lineFields(text)
+		l, err = parseLine(text)
 	}
-	l, isLine := asLine(fields)
-	if isLine {
+	if l != nil {
 		e, err = l.Entry()
 	} else {
 		e.Record = &kgo.Record{Value: oneLine(text)}
@@ -81,31 +75,6 @@ func jsonEntry(text []byte, line int, whole bool) (e Entry, err error) {
 	}
 	e.Line = line
 	return e, nil
-}
-
-// lineFields returns the members of an object. It returns nil for any other value, and for an object with more
-// members than a Line can have.
-func lineFields(text []byte) (map[string]json.RawMessage, error) {
-	const membersMax = 100
-	if text[0] != '{' {
-		return nil, nil
-	}
-	fields := map[string]json.RawMessage{}
-	d := json.NewDecoder(bytes.NewReader(text))
-	_, _ = d.Token() // the text is valid
-	for d.More() {
-		token, _ := d.Token()
-		name, _ := token.(string)
-		fields[name], _ = nextValue(d, text)
-		if len(fields) > membersMax {
-			return nil, nil
-		}
-		isHeaders := strings.EqualFold(name, "headers") || strings.EqualFold(name, "headerForms")
-		if isHeaders && len(fields[name]) > headersBytesMax {
-			return nil, errLongHeaders
-		}
-	}
-	return fields, nil
 }
 
 // isConsumed reports whether an object is a record as the command line prints it. That format is not a Line,
@@ -123,55 +92,4 @@ func oneLine(text []byte) []byte {
 		return text
 	}
 	return out.Bytes()
-}
-
-// asLine parses an object that describes a record. Such an object has a key or a value, and only
-// fields of Line. If it has both a key and a value, they may be any JSON.
-func asLine(fields map[string]json.RawMessage) (l Line, ok bool) {
-	if fields == nil {
-		return l, false
-	}
-	var key, value, headers json.RawMessage
-	into := map[string]any{
-		"partition": &l.Partition, "offset": &l.Offset, "timestamp": &l.Timestamp, "key": &key, "keybase64": &l.KeyBase64,
-		"value": &value, "valuebase64": &l.ValueBase64, "headers": &headers, "headerforms": &l.HeaderForms, "masked": &l.Masked,
-		"transaction": &l.Transaction,
-	}
-	for name, raw := range fields { //det:ok each field has its own destination
-		if to := into[strings.ToLower(name)]; to == nil || json.Unmarshal(raw, to) != nil {
-			return l, false
-		}
-	}
-	if _, marked := fields["transaction"]; marked && l.Transaction != records.Aborted && l.Transaction != records.Open {
-		return l, false // a field of the application
-	}
-	l.Key, l.Value = textOf(key), textOf(value)
-	if l.Headers, ok = headersOf(headers); !ok {
-		return l, false
-	}
-	quoted := func(raw []byte) bool { return len(raw) > 0 && raw[0] == '"' }
-	return l, key != nil && value != nil || quoted(key) || quoted(value) || l.KeyBase64 != "" || l.ValueBase64 != ""
-}
-
-// textOf returns the text of a JSON string, nil for null, and the JSON itself for any other value.
-func textOf(raw json.RawMessage) (text *string) {
-	if raw != nil && json.Unmarshal(raw, &text) != nil {
-		return new(string(oneLine(raw)))
-	}
-	return text
-}
-
-// headersOf parses headers from an array of name-value pairs or from an object.
-func headersOf(raw json.RawMessage) (headers [][2]string, ok bool) {
-	if raw == nil || json.Unmarshal(raw, &headers) == nil {
-		return headers, true
-	}
-	var named map[string]string
-	if json.Unmarshal(raw, &named) != nil {
-		return nil, false
-	}
-	for _, name := range slices.Sorted(maps.Keys(named)) {
-		headers = append(headers, [2]string{name, named[name]})
-	}
-	return headers, true
 }

@@ -4,6 +4,9 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -25,6 +28,8 @@ type Line struct {
 	HeaderForms []string    `json:"headerForms,omitempty"` // as in records.View
 	Masked      bool        `json:"masked,omitempty"`
 	Transaction string      `json:"transaction,omitempty"` // as in records.Record
+	// HeaderNameForms gives the form of each header's name: text or binary (base64). It is nil if all are text.
+	HeaderNameForms []string `json:"headerNameForms,omitempty"`
 }
 
 // Entry is a record read from a file.
@@ -46,23 +51,42 @@ var errMasked = errors.New("this message was exported with masked fields, so it 
 func lineOf(rec *records.Record, masks records.Masks) Line {
 	v := rec.View(masks, true)
 	l := Line{Partition: &v.Partition, Offset: &v.Offset, Timestamp: &v.Timestamp, Headers: v.Headers, HeaderForms: v.HeaderForms, Masked: v.Masked, Transaction: v.Transaction}
-	part := func(p records.Part, data []byte) (*string, string) {
-		switch {
-		case p.Form == "null":
-			return nil, ""
-		case p.Form == "binary":
-			return nil, p.Text
-		case p.Base64 != nil && len(data) == 0: // an import would take the JSON of an empty Protobuf message for its bytes
-			return new(""), ""
-		case p.Schema != "" && !v.Masked:
-			return &p.Text, base64.StdEncoding.EncodeToString(data)
-		}
-		return &p.Text, ""
+	l.Key, l.KeyBase64 = exported(v.Key, rec.Key, v.Masked)
+	l.Value, l.ValueBase64 = exported(v.Value, rec.Value, v.Masked)
+	if !slices.ContainsFunc(l.Headers, func(h [2]string) bool { return !utf8.ValidString(h[0]) }) {
+		return l
 	}
-	l.Key, l.KeyBase64 = part(v.Key, rec.Key)
-	l.Value, l.ValueBase64 = part(v.Value, rec.Value)
+	for i, h := range l.Headers {
+		form := "text"
+		if !utf8.ValidString(h[0]) {
+			form = "binary"
+			l.Headers[i][0] = toBase64(h[0])
+		}
+		l.HeaderNameForms = append(l.HeaderNameForms, form)
+	}
 	return l
 }
+
+// exported returns the text of a key or value, and its bytes in base64 if the text does not restore them.
+func exported(p records.Part, data []byte, masked bool) (text *string, base string) {
+	switch {
+	case p.Form == "null":
+		return nil, ""
+	case p.Form == "binary":
+		return nil, p.Text
+	case masked:
+		return new(strings.ToValidUTF8(p.Text, "\ufffd")), ""
+	case len(data) == 0: // an import would take the JSON of an empty Protobuf message for its bytes
+		return new(""), ""
+	case !utf8.ValidString(p.Text): // JSON in another encoding
+		return nil, base64.StdEncoding.EncodeToString(data)
+	case p.Schema != "":
+		return &p.Text, base64.StdEncoding.EncodeToString(data)
+	}
+	return &p.Text, ""
+}
+
+func toBase64(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 
 // Entry converts the line to a record.
 func (l *Line) Entry() (e Entry, err error) {
@@ -82,7 +106,17 @@ func (l *Line) Entry() (e Entry, err error) {
 	if len(l.HeaderForms) > 0 && len(l.HeaderForms) != len(l.Headers) {
 		return e, fmt.Errorf("there are %d headers but %d headerForms", len(l.Headers), len(l.HeaderForms))
 	}
+	if len(l.HeaderNameForms) > 0 && len(l.HeaderNameForms) != len(l.Headers) {
+		return e, fmt.Errorf("there are %d headers but %d headerNameForms", len(l.Headers), len(l.HeaderNameForms))
+	}
 	for i, h := range l.Headers {
+		if len(l.HeaderNameForms) > 0 && l.HeaderNameForms[i] == "binary" {
+			name, err := base64.StdEncoding.DecodeString(h[0])
+			if err != nil {
+				return e, fmt.Errorf("the name of header %d is not valid base64: %w", i+1, err)
+			}
+			h[0] = string(name)
+		}
 		value := []byte(h[1])
 		switch {
 		case len(l.HeaderForms) == 0:

@@ -42,14 +42,44 @@ func Open(data []byte, whole bool) (f File, err error) {
 	if err != nil {
 		return f, err
 	}
-	first := strings.TrimSpace(text)
+	first := firstDataLine(text)
 	switch {
 	case first == "":
 		return f, errEmpty
 	case first[0] == '{' || first[0] == '[':
-		return File{records: jsonRecords([]byte(text), whole)}, nil
+		return File{records: jsonRecords(withoutRemarks(text), whole)}, nil
 	}
 	return openCSV(text, whole)
+}
+
+// isRemark reports whether a line is a comment or a Markdown fence. No line of JSON starts like these.
+func isRemark(line string) bool {
+	line = strings.TrimSpace(line)
+	isComment := strings.HasPrefix(line, "#") || strings.HasPrefix(line, "//")
+	return (isComment || strings.HasPrefix(line, "```")) && !strings.Contains(line, "\r")
+}
+
+// firstDataLine returns the first line that is neither blank nor a remark, without its indentation.
+func firstDataLine(text string) string {
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if line != "" && !isRemark(line) {
+			return line
+		}
+	}
+	return ""
+}
+
+// withoutRemarks replaces each remark with an empty line, so that the other lines keep their numbers.
+func withoutRemarks(text string) []byte {
+	data := make([]byte, 0, len(text))
+	for line := range strings.Lines(text) {
+		if isRemark(line) {
+			line = "\n"
+		}
+		data = append(data, line...)
+	}
+	return data
 }
 
 // Each calls visit for each record. It returns the first error of the file or of visit. Each call starts at the

@@ -65,7 +65,7 @@ func TestReadFileVariants(t *testing.T) {
 		`{"key":7,"value":{"id":9007199254740993}}`:              `<7><{"id":9007199254740993}>`,
 		`{"key":"a","value":"1","headers":{"h":"x"}}`:            "<a><1>h=<x>",
 		"[\r\n {\r\n  \"id\": 1\r\n },\r\n {\"id\": 2}\r\n]\r\n": `null<{"id":1}> null<{"id": 2}>`,
-		`{"offset":5}` + "\n\n" + `{"value":5}`:                  `null<{"offset":5}> null<{"value":5}>`,
+		`{"offset":5}` + "\n\n" + `{"value":5}`:                  `null<{"offset":5}> null<5>`,
 		"{\"id\":1}\n\n{\"id\":\n":                               "error: line 3 is not valid JSON",
 		"{\"id\":1}\n}\n{\"id\":2}":                              "error: line 2 is not valid JSON",
 

@@ -1,0 +1,143 @@
+package recordfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/console/records"
+)
+
+const orWhole = ", or use each entire object as the value"
+
+var (
+	errTimestamp = errors.New("the object can be a message or data, because it has a timestamp: " +
+		"remove the timestamp" + orWhole)
+	errNoValue = errors.New(`the object has a key but no value: add "value": null for a tombstone` + orWhole)
+	errHeaders = errors.New(`the headers must have the form {"name": "value"} or [["name", "value"]]: ` +
+		"correct them" + orWhole)
+)
+
+// parseLine parses valid JSON that describes a record. It returns nil for application data. The names of the
+// members decide, so that the same object is never a record with one value and data with another.
+func parseLine(text []byte) (*Line, error) {
+	var l Line
+	var key, value, headers json.RawMessage
+	into := map[string]any{
+		"partition": &l.Partition, "offset": &l.Offset, "timestamp": &l.Timestamp,
+		"key": &key, "keybase64": &l.KeyBase64, "value": &value, "valuebase64": &l.ValueBase64,
+		"headers": &headers, "headerforms": &l.HeaderForms, "headernameforms": &l.HeaderNameForms,
+		"masked": &l.Masked, "transaction": &l.Transaction,
+	}
+	seen := map[string]bool{}
+	for name, raw := range members(text) {
+		name = strings.ToLower(name)
+		if into[name] == nil {
+			return nil, nil
+		}
+		if strings.HasPrefix(name, "header") && len(raw) > headersBytesMax {
+			return nil, errLongHeaders
+		}
+		if json.Unmarshal(raw, into[name]) != nil {
+			return nil, nil
+		}
+		seen[name] = true
+	}
+	if seen["transaction"] && l.Transaction != records.Aborted && l.Transaction != records.Open {
+		return nil, nil // a field of the application
+	}
+	isRecord, err := describesRecord(seen)
+	if !isRecord {
+		return nil, err
+	}
+	l.Key, l.Value = textOf(key), textOf(value)
+	err = l.setHeaders(headers)
+	if err != nil {
+		return nil, err
+	}
+	return &l, nil
+}
+
+// describesRecord reports whether an object with the given members of Line is a record.
+func describesRecord(members map[string]bool) (bool, error) {
+	has := func(names ...string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return members[name] })
+	}
+	hasValue := has("value", "valuebase64")
+	isEnvelope := has("key", "keybase64", "valuebase64", "headers")
+	isExported := has("partition", "offset", "keybase64", "valuebase64", "headerforms")
+	switch {
+	case !hasValue && has("key", "keybase64") && !has("partition", "offset", "timestamp"):
+		return false, errNoValue
+	case !hasValue:
+		return false, nil
+	case !isEnvelope: // a timestamp or an offset with a value is a measurement
+		return len(members) == 1, nil
+	case has("timestamp") && !isExported:
+		return false, errTimestamp
+	}
+	return true, nil
+}
+
+// members yields the members of a valid JSON object in order, with duplicates. Other values have none.
+func members(text []byte) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		if text[0] != '{' {
+			return
+		}
+		d := json.NewDecoder(bytes.NewReader(text))
+		_, _ = d.Token() // the text is valid
+		for d.More() {
+			token, _ := d.Token()
+			name, _ := token.(string)
+			value, _ := nextValue(d, text)
+			if !yield(name, value) {
+				return
+			}
+		}
+	}
+}
+
+// textOf returns the text of a JSON string, nil for null, and the JSON itself for any other value.
+func textOf(raw json.RawMessage) (text *string) {
+	if raw != nil && json.Unmarshal(raw, &text) != nil {
+		return new(string(oneLine(raw)))
+	}
+	return text
+}
+
+// setHeaders parses headers from an array of name-value pairs or from an object.
+func (l *Line) setHeaders(raw json.RawMessage) error {
+	var forms []string
+	add := func(name string, value json.RawMessage) {
+		form, text := "text", textOf(value)
+		if text == nil {
+			form, text = "null", new("")
+		}
+		l.Headers = append(l.Headers, [2]string{name, *text})
+		forms = append(forms, form)
+	}
+	var pairs [][]json.RawMessage
+	switch {
+	case raw == nil:
+	case raw[0] == '{':
+		for name, value := range members(raw) {
+			add(name, value)
+		}
+	case json.Unmarshal(raw, &pairs) != nil:
+		return errHeaders
+	}
+	for _, pair := range pairs {
+		if len(pair) != 2 || pair[0][0] != '"' {
+			return errHeaders
+		}
+		add(*textOf(pair[0]), pair[1])
+	}
+	if len(l.HeaderForms) == 0 {
+		l.HeaderForms = forms
+	}
+	return nil
+}
