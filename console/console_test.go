@@ -78,7 +78,7 @@ func TestRejectedRequests(t *testing.T) {
 		{"DELETE", "/api/clusters/two/topics/secrets", "", http.StatusForbidden}, // would use the console's own credentials
 		{"POST", "/api/clusters/one/topics/secrets/redrive?from=oldest", `{"to":"open"}`, http.StatusForbidden},
 		{"POST", "/api/clusters/one/topics/open/redrive?from=oldest", `{"to":"secrets"}`, http.StatusOK},
-		{"POST", "/api/clusters/one/topics/open/records", `{"value":"v","partition":5}`, http.StatusBadGateway}, // the caller's client must not choose another partition
+		{"POST", "/api/clusters/one/topics/open/records", `{"value":"v","partition":5}`, http.StatusBadRequest},
 		{"DELETE", "/api/clusters/one/topics/secrets", "", http.StatusOK},
 	} {
 		req, err := http.NewRequestWithContext(t.Context(), c.method, url+c.path, strings.NewReader(c.body))

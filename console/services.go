@@ -52,6 +52,7 @@ func attachServices(h *service.Host, c *api.Cluster) error {
 	s := &schemas{registry: codecs, lifetime: h.Life, clock: h.Clock}
 	c.DecoderOf, c.EncoderOf, c.SchemaOf = s.decoder, s.encoder, s.version
 	c.LatestVersionOf = s.latestVersion
+	c.RewriterOf = s.rewriter
 	return nil
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/internal/codec/timeunit"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde/schema"
@@ -46,6 +47,9 @@ type Cluster struct {
 	// EncoderOf returns the Encode function for the latest schema of a subject. It is nil if there
 	// is no registry. A number for a date or a time has the given unit.
 	EncoderOf func(ctx context.Context, subject string, unit timeunit.Unit) (Encode, error)
+	// RewriterOf returns the Encode function for the schema, message type and wire format of an existing key or
+	// value. header is its schema ID header, or nil. It is required if DecoderOf is set.
+	RewriterOf func(ctx context.Context, data, header []byte) (Encode, error)
 	// SchemaOf returns a version of a subject, or the latest one for -1. If it is nil, the pages show no
 	// fields or samples, and imported CSV cells stay strings.
 	SchemaOf func(ctx context.Context, subject string, version int) (schema.Schema, error)
@@ -104,6 +108,7 @@ type API struct {
 	facts     factCache
 	mover     mover
 	presences presenceCache
+	producer  topicchange.Producer
 	mux       *http.ServeMux
 }
 
@@ -149,6 +154,8 @@ func (a *API) routes() {
 	a.stream("GET /topics/{topic}/export", "", a.exportRecords)
 	a.read("/topics/{topic}/record", a.oneRecord)
 	a.change("POST /topics/{topic}/records", "produced a message to", writeRecord)
+	a.read("/topics/{topic}/resend", resendDraft)
+	a.change("POST /topics/{topic}/resend", "produced a message to", resend)
 	a.change("POST /topics/{topic}/import", "imported messages into", importRecords)
 	a.read("/topics/{topic}/message-types", messageTypes)
 	a.read("/topics/{topic}/dead-letter-sinks", deadLetterSinks)

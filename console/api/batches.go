@@ -98,7 +98,7 @@ func (p *batcher) produce(list []*kgo.Record, rate int, sent func([]*kgo.Record)
 // also share its batches.
 func (p *batcher) produceStep(list []*kgo.Record) (acked []*kgo.Record, err error) {
 	tooLarge := map[*kgo.Record]bool{}
-	for _, result := range p.client.ProduceSync(p.Context(), list...) {
+	for _, result := range p.api.producer.ProduceSync(p.Context(), p.api.Clock, p.client, list...) {
 		switch {
 		case result.Err == nil:
 			acked = append(acked, result.Record)

@@ -21,7 +21,7 @@ func copyByFiles(t *testing.T, console, brokers, topic string) {
 	for _, c := range []struct {
 		form, query string
 		status      int
-	}{{"jsonl", "", http.StatusOK}, {"csv", "", http.StatusBadRequest}, {"csv", "?valueSubject=" + topic + "-value", http.StatusOK}} {
+	}{{"jsonl", "", http.StatusOK}, {"csv", "", http.StatusOK}, {"csv", "?valueSubject=" + topic + "-value", http.StatusOK}} {
 		_, file := call(t, console, "GET", "/topics/"+topic+"/export?from=oldest&limit=1&form="+c.form, "")
 		status, response := call(t, console, "POST", "/topics/"+topic+"/import"+c.query, file)
 		if got := last(t, brokers, topic); status != c.status || string(got.Value) != string(want.Value) {

@@ -56,7 +56,7 @@ func TestWriteWithSchema(t *testing.T) {
 		b.until("open it", `(document.querySelector('.record tbody tr').click(), true)`)
 		b.see("schema ")
 		b.press("Edit and resend")
-		b.until("its subject", `[...document.querySelectorAll('dialog input')].some((e) => e.checkVisibility() && e.value === '`+topic+`-value')`)
+		b.see("Edit and resend message")
 		b.press("Produce")
 		b.see("at offset 1")
 		record := last(t, n.Kafka, topic)

@@ -1,7 +1,6 @@
 // The dialog that produces a message.
 /** @import { Props } from './dom.js' */
 /** @import { Context } from './page.js' */
-/** @import { Message, Payload } from './types.js' */
 import { query } from './api.js';
 import { button, dialog, errorMessage, field, form, h } from './dom.js';
 import { indent, number } from './format.js';
@@ -10,40 +9,67 @@ import { hasRegistry } from './page.js';
 const suggestionsMax = 1000; // The number of suggested subjects. The user can type any other subject.
 const sampleRowsMax = 14;
 
-/**
- * Produces a new message, or an edited copy of a message. Unedited parts keep their exact bytes.
- * @param {Context} c @param {string} path @param {Message | null} original
- */
-export function produce(c, path, original) {
-  dialog(original ? 'Edit and resend message' : 'Produce message', (close) => {
-    const key = payloadEditor(original?.key, { rows: 1 }), value = payloadEditor(original?.value, { rows: 7, autofocus: true }), headers = headerEditor(original);
-    const tombstone = h('input', { type: 'checkbox', checked: original?.value.form === 'null' });
+/** @param {Context} c @param {string} path The API path of the topic. */
+export function produce(c, path) {
+  dialog(`Produce message to ${c.parts[0]}`, (close) => {
+    const key = dataInput({ rows: 1 });
+    const value = dataInput({ rows: 7, autofocus: true });
+    const headers = dataInput({ rows: 2, placeholder: 'name=value, one per line' });
+    const tombstone = tombstoneField(value, false);
     const partition = h('input', { type: 'number', min: 0, placeholder: 'Automatic (by key)' });
-    const result = h('p', { class: 'muted', 'aria-live': 'polite' }), subjects = subjectFields(c, original);
-    const keyField = field('Key', key.input, 'Leave empty for a null key.'), valueField = field('Value', value.input);
-    if (!original) {
-      keyField.append(offerSample(c, key.input, subjects.inputs.key, subjects.loaded));
-      valueField.append(offerSample(c, value.input, subjects.inputs.value, subjects.loaded));
-    }
+    const result = h('p', { class: 'muted', 'aria-live': 'polite' });
+    const subjects = subjectFields(c, null);
+    const keyField = field('Key', key, 'Leave empty for a null key.');
+    const valueField = field('Value', value);
+    keyField.append(offerSample(c, key, subjects.inputs.key, subjects.loaded));
+    valueField.append(offerSample(c, value, subjects.inputs.value, subjects.loaded));
     return form('Produce', [
-      keyField, valueField, h('label', { class: 'check' }, tombstone, 'Null value (tombstone)'),
-      subjects.fields, h('div', { class: 'field-pairs' }, field('Headers', headers.input), field('Partition', partition)), result,
+      keyField, valueField, tombstone.label, subjects.fields,
+      h('div', { class: 'field-pairs' }, field('Headers', headers), field('Partition', partition)), result,
     ], async () => {
       result.textContent = '';
-      const warned = !subjects.failure.hidden;
-      await subjects.loaded;
-      if (!warned && !subjects.failure.hidden) throw new Error('Nothing was produced. Submit again to produce the message without a schema.');
-      const hadEmptyKey = (original?.key.form === 'text' && original.key.text === '') || original?.key.base64 === ''; // An empty key differs from a null key.
-      const k = key.read(), v = tombstone.checked ? { text: null, base64: '' } : value.read();
-      /** @type {{partition: number, offset: number}} */
-      const produced = await c.send('POST', path + '/records', {
-        key: k.text || (hadEmptyKey ? k.text : null), keyBase64: k.base64, value: v.text, valueBase64: v.base64,
-        ...headers.read(), ...subjects.read(), ...(partition.value === '' ? {} : { partition: Number(partition.value) }),
-      });
-      result.textContent = `Produced to partition ${produced.partition} at offset ${number(produced.offset)}.`;
-      dispatchEvent(new Event('messages-changed'));
+      await subjects.confirm();
+      showProduced(result, await c.send('POST', path + '/records', {
+        key: key.value || null,
+        value: tombstone.input.checked ? null : value.value,
+        headers: headers.value.split('\n').filter(Boolean).map(parseHeader),
+        partition: partition.value === '' ? null : Number(partition.value),
+        ...subjects.read(),
+      }));
     }, button('Close', close));
   });
+}
+
+/** @param {Props} props */
+export const dataInput = (props) => h('textarea', { ...props, class: 'mono', spellcheck: 'false' });
+
+/** @param {string} line */
+function parseHeader(line) {
+  const [name, ...value] = line.split('=');
+  return [name, value.join('=')];
+}
+
+/** @param {HTMLElement} result @param {{topic: string, partition: number, offset: number}} produced */
+export function showProduced(result, { topic, partition, offset }) {
+  result.textContent = `Produced to ${topic}, partition ${partition} at offset ${number(offset)}.`;
+  result.scrollIntoView({ block: 'nearest' });
+  dispatchEvent(new Event('messages-changed'));
+}
+
+/**
+ * Creates the checkbox for a null value. Typing a value clears it, and checking it hides the value, so the
+ * dialog never shows a value that it does not send.
+ * @param {HTMLTextAreaElement} value @param {boolean} checked
+ */
+export function tombstoneField(value, checked) {
+  let hidden = '';
+  const input = h('input', { type: 'checkbox', checked });
+  input.addEventListener('change', () => {
+    if (input.checked) hidden = value.value;
+    value.value = input.checked ? '' : hidden;
+  });
+  value.addEventListener('input', () => (input.checked = false));
+  return { input, label: h('label', { class: 'check' }, input, 'Null value (tombstone)') };
 }
 
 /**
@@ -80,68 +106,52 @@ function offerSample(c, editor, subject, preselected) {
 }
 
 /**
- * Creates the editor for a key or value.
- * @param {Payload | undefined} original @param {Props} props
- */
-function payloadEditor(original, props) {
-  const bytes = original?.form === 'binary' ? original.text : original?.base64; // Decoded text would not be encoded again.
-  const binary = bytes !== undefined, text = original && !binary ? original.text : '';
-  const input = h('textarea', { ...props, class: 'mono', spellcheck: 'false', value: text, placeholder: binary ? 'Binary data. It is sent unchanged unless you type here.' : null });
-  const initial = input.value; // A textarea normalizes line endings.
-  return { input, read: () => (input.value !== initial ? { text: input.value, base64: '' } : bytes ? { text: null, base64: bytes } : { text, base64: '' }) };
-}
-
-/**
- * Creates the editor for headers, one per line. An unedited line keeps its exact bytes.
- * @param {Message | null} original
- */
-function headerEditor(original) {
-  const initial = (original?.headers ?? []).map((pair, i) => ({ pair, form: original?.headerForms?.[i] ?? 'text', line: pair.join('=').replace(/\r\n?|\n/g, '⏎') }));
-  const input = h('textarea', { rows: Math.min(Math.max(initial.length, 2), 6), class: 'mono', placeholder: 'name=value, one per line', value: initial.map((o) => o.line).join('\n') });
-  const read = () => {
-    const headers = input.value.split('\n').filter(Boolean).map((line) => {
-      const [name, ...value] = line.split('=');
-      return initial.find((o) => o.line === line) ?? { pair: [name, value.join('=')], form: 'text' };
-    });
-    return { headers: headers.map((o) => o.pair), headerForms: headers.map((o) => o.form) };
-  };
-  return { input, read };
-}
-
-/**
  * Creates the fields that select the subjects to serialize with. They stay hidden unless the
  * Schema Registry has subjects.
- * @param {Context} c @param {Message | null} original
+ * @param {Context} c
+ * @param {('key' | 'value')[] | null} kept The parts that have a format, and need no subject.
  */
-export function subjectFields(c, original) {
-  const subjectInput = () => h('input', { list: 'subjects', placeholder: 'None', autocomplete: 'off', spellcheck: 'false' });
-  const suggestions = h('datalist', { id: 'subjects' }), inputs = { key: subjectInput(), value: subjectInput() };
+export function subjectFields(c, kept) {
+  /** @param {'key' | 'value'} part */
+  const subjectInput = (part) => h('input', {
+    list: 'subjects', placeholder: kept?.includes(part) ? 'As in the original' : 'None',
+    autocomplete: 'off', spellcheck: 'false',
+  });
+  const suggestions = h('datalist', { id: 'subjects' });
+  const inputs = { key: subjectInput('key'), value: subjectInput('value') };
+  const hint = 'Enter the data as JSON. It is serialized with the latest schema of the subject.';
   const fields = h('div', { class: 'stack', hidden: true },
-    field('Key schema subject', inputs.key), field('Value schema subject', inputs.value, 'Enter the data as JSON. It is serialized with the latest schema of the subject.'), suggestions);
+    field('Key schema subject', inputs.key), field('Value schema subject', inputs.value, hint), suggestions);
   const failure = h('p', { class: 'note wrap', role: 'alert', hidden: true });
-  const loaded = loadSubjects(c, original, suggestions, inputs).then((found) => (fields.hidden = !found), (err) => {
-    failure.textContent = `Cannot look up the topic’s schemas, so the data will be sent without a schema: ${errorMessage(err)}`;
+  const loaded = loadSubjects(c, kept ?? [], suggestions, inputs).then((found) => (fields.hidden = !found), (err) => {
+    const effect = kept ? 'new data will be sent' : 'the data will be sent';
+    failure.textContent = `Cannot look up the topic’s schemas, so ${effect} without a schema: ${errorMessage(err)}`;
     failure.hidden = false;
   });
-  return { fields: [failure, fields], failure, inputs, loaded, read: () => ({ keySubject: inputs.key.value.trim(), valueSubject: inputs.value.value.trim() }) };
+  /** Waits for the subjects. It fails if the user has not yet seen that they are unavailable. */
+  const confirm = async () => {
+    const warned = !failure.hidden;
+    await loaded;
+    if (warned || failure.hidden) return;
+    throw new Error('Nothing was produced. Submit again to produce the message without a schema.');
+  };
+  const read = () => ({ keySubject: inputs.key.value.trim(), valueSubject: inputs.value.value.trim() });
+  return { fields: [failure, fields], failure, inputs, loaded, confirm, read };
 }
 
 /**
- * Suggests the registry's subjects and preselects those of the topic or the original message.
- * Returns whether the registry has any subjects.
- * @param {Context} c @param {Message | null} original @param {HTMLElement} suggestions @param {Record<'key' | 'value', HTMLInputElement>} inputs
+ * Suggests the registry's subjects and preselects those of the topic. Returns whether the registry has any subjects.
+ * @param {Context} c @param {string[]} kept @param {HTMLElement} suggestions
+ * @param {Record<'key' | 'value', HTMLInputElement>} inputs
  */
-async function loadSubjects(c, original, suggestions, inputs) {
+async function loadSubjects(c, kept, suggestions, inputs) {
   if (!await hasRegistry(c)) return false;
   /** @type {string[]} */
   const subjects = await c.get('/registry/subjects');
   suggestions.replaceChildren(...subjects.slice(0, suggestionsMax).map((name) => h('option', { value: name })));
   for (const part of /** @type {const} */ (['key', 'value'])) {
-    const topicSubject = `${c.parts[0]}-${part}`, id = original?.[part].schema?.match(/^schema (\d+)$/)?.[1];
-    /** @type {{subject: string}[] | null} */
-    const versions = id ? await c.get(`/registry/schemas/ids/${id}/versions`) : null;
-    const candidates = versions?.map((v) => v.subject) ?? (original ? [] : subjects);
-    if (!inputs[part].value) inputs[part].value = candidates.includes(topicSubject) ? topicSubject : versions?.[0]?.subject ?? '';
+    const subject = `${c.parts[0]}-${part}`;
+    if (!kept.includes(part) && subjects.includes(subject)) inputs[part].value ||= subject;
   }
   return subjects.length > 0;
 }

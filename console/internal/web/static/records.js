@@ -10,6 +10,7 @@ import { highlightJSON } from './highlight.js';
 import { MessageTable, oneLine, transactionNotes, windowBounds } from './message-table.js';
 import { apiUrl, empty, updateQuery } from './page.js';
 import { produce } from './produce.js';
+import { resend } from './resend.js';
 import { pageFormats, redriveOffer } from './redrive.js';
 import { fromInput, toInput, zoneOf } from './zone.js';
 
@@ -165,7 +166,7 @@ export function messages(c, topic) {
     h('form', { class: 'tools search', onsubmit }, start, position, partition, h('span', { class: 'grow' }),
       h('button', { type: 'button', class: 'folded', popovertarget: 'search-menu' }, 'Save or export'), searchMenu(c, path, topic, params),
       options,
-      !c.may('topic:write') ? null : button('Produce message', () => produce(c, path, null), { class: 'main' }),
+      !c.may('topic:write') ? null : button('Produce message', () => produce(c, path), { class: 'main' }),
       h('div', { class: 'row' }, filter, h('button', null, 'Search'), redrive.button),
       h('div', { class: 'view-options folded' },
         h('button', { type: 'button', popovertarget: table.menu.id }, 'Columns'), table.menu,
@@ -246,7 +247,7 @@ function details(c, path, message, redriveButton) {
     h('small', null, `Partition ${m.partition}, offset ${number(m.offset)}, ${bytes(m.size)}${m.masked ? ', contains masked fields' : ''}`),
     h('div', { class: 'tools' },
       m.key.cut || m.value.cut ? asyncButton('Show full message', async () => show(await loadInFull())) : null,
-      !c.may('topic:write') || m.masked ? null : asyncButton('Edit and resend', async () => produce(c, path, await loadInFull())),
+      !c.may('topic:write') || m.masked ? null : asyncButton('Edit and resend', () => resend(c, path, m, shownAs)),
       redriveButton,
       asyncButton('Copy as JSON', () => copy(m)),
       h('a', { class: 'button', href: location.pathname + query({ from: 'offset', at: m.offset, partition: m.partition, uncommitted: new URLSearchParams(location.search).get('uncommitted'), ...shownAs }) }, 'Permalink')));
