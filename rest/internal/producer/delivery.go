@@ -30,6 +30,8 @@ type delivery struct {
 	sessions *sessions
 	session  *session
 	queues   []*queue // that have records
+	// distribute assigns records to the partitions of a topic.
+	distribute func(*kmsg.MetadataResponseTopic, []*Record, *session) []*queue
 }
 
 // run returns when every record has a result.
@@ -65,9 +67,11 @@ func (d *delivery) refresh(ctx context.Context, pause time.Duration) error {
 				return err
 			}
 			d.session = next
+			var pending []*Record
 			for _, q := range d.queues {
-				q.sequence, q.inDoubt = d.session.sequence(topic, q.partition), false
+				pending = append(pending, q.records...)
 			}
+			d.queues = d.distribute(topic, pending, next) // the new topic can have other partitions
 		}
 		d.topic = topic
 		d.age = age

@@ -86,7 +86,14 @@ func (p *Producer) Produce(ctx context.Context, client *kgo.Client, name string,
 	if err != nil {
 		return nil, err
 	}
-	d := delivery{config: &p.config, client: client, topic: topic, age: age, sessions: &p.sessions, session: s, queues: p.distribute(topic, records, s)}
+	pending := make([]*Record, len(records))
+	for i := range records {
+		pending[i] = &records[i]
+	}
+	d := delivery{
+		config: &p.config, client: client, topic: topic, age: age, sessions: &p.sessions, session: s,
+		queues: p.distribute(topic, pending, s), distribute: p.distribute,
+	}
 	d.run(ctx)
 	p.sessions.put(d.session)
 	failed := 0
@@ -114,12 +121,11 @@ func (p *Producer) find(ctx context.Context, client *kgo.Client, name string, ag
 }
 
 // distribute assigns the records to partitions. Keys are hashed as in Kafka's Java producer.
-func (p *Producer) distribute(topic *kmsg.MetadataResponseTopic, records []Record, s *session) (queues []*queue) {
+func (p *Producer) distribute(topic *kmsg.MetadataResponseTopic, records []*Record, s *session) (queues []*queue) {
 	keyless := p.nextAvailable(topic)
 	byPartition := map[int32]*queue{}
 	var keyed kgo.Record
-	for i := range records {
-		r := &records[i]
+	for _, r := range records {
 		switch {
 		case r.Pinned:
 		case r.Key == nil || len(topic.Partitions) <= 1:
