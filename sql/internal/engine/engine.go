@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/internal/service"
@@ -51,6 +52,7 @@ type Engine struct {
 	secured  bool // callers authenticate
 	client   *kgo.Client
 	log      *command.Log
+	producer topicchange.Producer
 
 	registry, connect *upstream.Service
 	schemas           *serde.Registry // the service's own client, with its cache

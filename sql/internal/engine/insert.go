@@ -14,7 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/internal/client/kafkaclient/violation"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/sql/internal/ast"
@@ -52,22 +54,17 @@ func (s *Session) insertValues(ctx context.Context, stmt *ast.InsertValues) erro
 	if err != nil {
 		return encodingError(stmt, err)
 	}
-	produce := func() error {
-		record := &kgo.Record{Topic: r.Source.Topic, Key: key, Value: value}
-		if r.HasTime {
-			record.Timestamp = time.UnixMilli(r.Time)
-		}
-		done := make(chan error, 1)
-		e.produce(ctx, record, func(err error) { done <- err })
-		select {
-		case err := <-done:
-			return err
-		case <-ctx.Done():
-			return errorf(Unavailable, "the cluster has not confirmed the row, which may still be written")
-		}
+	record := &kgo.Record{Topic: r.Source.Topic, Key: key, Value: value}
+	if r.HasTime {
+		record.Timestamp = time.UnixMilli(r.Time)
 	}
-	if err = produce(); errors.Is(err, kerr.UnknownTopicID) { // the topic was created again, and the client has now forgotten its old ID
-		err = produce()
+	done := make(chan error, 1)
+	go func() { done <- e.producer.ProduceSync(ctx, e.host.Clock, e.callerClient(ctx), record).FirstErr() }()
+	select {
+	case err = <-done:
+		err = wrapWrite(record.Topic, err)
+	case <-ctx.Done():
+		err = errorf(Unavailable, "the cluster has not confirmed the row, which may still be written")
 	}
 	return violation.Explain(ctx, e.callerClient(ctx), r.Source.Topic, err)
 }
@@ -84,16 +81,7 @@ func encodingError(at ast.Node, err error) error {
 // produce writes a record as the caller.
 func (e *Engine) produce(ctx context.Context, r *kgo.Record, done func(error)) {
 	cl := e.callerClient(ctx)
-	cl.Produce(ctx, r, func(r *kgo.Record, err error) {
-		if !errors.Is(err, kerr.UnknownTopicID) {
-			done(wrapWrite(r.Topic, err))
-			return
-		}
-		go func() { // a callback must not block the client
-			cl.PurgeTopicsFromProducing(r.Topic)
-			done(wrapWrite(r.Topic, err))
-		}()
-	})
+	cl.Produce(ctx, r, e.producer.Watch(cl, r.Topic, func(r *kgo.Record, err error) { done(wrapWrite(r.Topic, err)) }))
 }
 
 func wrapWrite(topic string, err error) error {
@@ -117,6 +105,7 @@ type Inserter struct {
 	decoder    format.Decoder
 	key, value format.Encoder
 	explained  atomic.Bool // a rejected row has received the reason, which takes requests to find
+	refreshDue clock.Mono  // when the partitions of the topic are looked up again
 	// Close releases the Inserter. It fails the rows that have not been sent yet.
 	Close func()
 }
@@ -124,7 +113,7 @@ type Inserter struct {
 // Inserter returns an Inserter for a source. Its name is written as in a statement.
 func (s *Session) Inserter(ctx context.Context, target string) (in *Inserter, err error) {
 	e, name := s.e, identifier(target)
-	in = &Inserter{e: e}
+	in = &Inserter{e: e, refreshDue: e.host.Clock.Mono()}
 	if in.source, err = withState(ctx, e, func(st *state) (*catalog.Source, error) { return findSource(st, ast.Ident{Name: name}) }); err != nil {
 		return nil, err
 	}
@@ -174,6 +163,14 @@ func identifier(text string) string {
 func (in *Inserter) Insert(object []byte, done func(error)) error {
 	if in.ctx.Err() != nil {
 		return context.Cause(in.ctx)
+	}
+	now := in.e.host.Clock.Mono()
+	if now >= in.refreshDue {
+		_, err := in.e.producer.Refresh(in.ctx, in.e.host.Clock, in.e.callerClient(in.ctx), in.source.Topic)
+		if err != nil {
+			return wrapWrite(in.source.Topic, err)
+		}
+		in.refreshDue = now.Add(topicchange.MetadataAge)
 	}
 	r, err := in.decode(object)
 	if err != nil {

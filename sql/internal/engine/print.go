@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )
@@ -60,11 +61,13 @@ func (s *Session) Print(ctx context.Context, stmt *ast.Print, out Lines) error {
 				from[int32(p)] = kgo.NewOffset().AtStart()
 			}
 		}
-		cl, err := e.host.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{stmt.Topic: from}), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxBytes(printFetchBytes))
+		cl, err := e.host.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{stmt.Topic: from}),
+			kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxBytes(printFetchBytes), topicchange.Option())
 		if err != nil {
 			return err
 		}
 		defer e.host.CloseClient(cl)
+		go topicchange.Follow(ctx, e.host.Clock, cl, stmt.Topic, int32(len(from)))
 		if err := out.Start(t.id); err != nil {
 			return err
 		}
@@ -84,7 +87,7 @@ func (p *printer) run(ctx context.Context, cl *kgo.Client, stmt *ast.Print) erro
 	for seen, printed := 0, 0; stmt.Limit == nil || printed < *stmt.Limit; {
 		fetches := cl.PollFetches(ctx)
 		if err := cmp.Or(context.Cause(ctx), fetches.Err()); err != nil {
-			return err
+			return topicchange.Explain(err)
 		}
 		for r := range fetches.RecordsAll() {
 			if seen++; (seen-1)%max(1, stmt.Interval) != 0 || stmt.Limit != nil && printed == *stmt.Limit {

@@ -106,11 +106,12 @@ func (l *processingLog) report(query string, p exec.Problem) string {
 	if producer == nil || p.Topic == l.topic { // a query on the log must not feed itself
 		return message
 	}
-	producer.TryProduce(l.e.life, &kgo.Record{Value: l.entry(query, now, message, p)}, func(_ *kgo.Record, err error) {
+	done := l.e.producer.Watch(producer, l.topic, func(_ *kgo.Record, err error) {
 		if err != nil {
 			l.dropped.Add(1)
 		}
 	})
+	producer.TryProduce(l.e.life, &kgo.Record{Value: l.entry(query, now, message, p)}, done)
 	return message
 }
 
