@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/internal/client/kafkaclient/violation"
 )
 
@@ -30,7 +31,7 @@ const (
 // be used, because it counts from the record's timestamp, and so rejects every old record.
 // task.watchWrites reports a write that takes long.
 func producerOpts() []kgo.Opt {
-	return []kgo.Opt{kgo.ProducerBatchMaxBytes(64 << 20), kgo.ProducerLinger(5 * time.Millisecond)}
+	return []kgo.Opt{kgo.ProducerBatchMaxBytes(64 << 20), kgo.ProducerLinger(5 * time.Millisecond), topicchange.Option()}
 }
 
 // sender produces the records of a source, or the dead letters of a sink. It sends a record alone
@@ -125,6 +126,8 @@ func (s *sender) explainWrite(r *kgo.Record, err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case topicchange.IsDeleted(err):
+		return fmt.Errorf("write to topic %s: %w", r.Topic, topicchange.Explain(err))
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Errorf("write to topic %s: increase the topic's max.message.bytes for a record of %d bytes: %w", r.Topic, len(r.Key)+len(r.Value), err)
 	case errors.Is(err, kerr.InvalidRecord) && r.Key == nil:

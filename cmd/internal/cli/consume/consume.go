@@ -18,9 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 )
 
 // pollWait is the maximum duration of a poll. After an empty poll, the consumer checks whether it
@@ -168,6 +170,11 @@ func consume(ctx context.Context, a *clikit.App, c *options, from startPoint, pr
 		return err
 	}
 	defer r.leave()
+	if r.group == "" && len(r.partitions) == 0 && !r.exitAtEnd {
+		for topic, list := range r.assigned {
+			go topicchange.Follow(ctx, sysclock.New(), r.client, topic, int32(len(list)))
+		}
+	}
 	return r.run(ctx)
 }
 
@@ -344,7 +351,7 @@ func (r *consumer) opts(from kgo.Offset) []kgo.Opt {
 	if r.committed {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	opts = append(opts, admin.Bounded())
+	opts = append(opts, admin.Bounded(), topicchange.Option())
 	if r.protocol == "consumer" {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}

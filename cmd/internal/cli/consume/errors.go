@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 )
 
 // pollError returns the error with which the command ends, or nil if it continues to poll.
@@ -26,5 +27,5 @@ func (r *consumer) pollError(e kgo.FetchError) error {
 		r.reportedClose = true
 		return nil
 	}
-	return fmt.Errorf("consume %s: %w", r.where(e), admin.RequestError(e.Err, ""))
+	return fmt.Errorf("consume %s: %w", r.where(e), topicchange.Explain(admin.RequestError(e.Err, "")))
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 )
 
 const (
@@ -125,7 +126,7 @@ func (q *queueConsumer) poll(ctx context.Context) error {
 		}
 		for _, e := range fetches.Errors() {
 			err := q.pollError(e)
-			if err != nil && !kerr.IsRetriable(e.Err) {
+			if err != nil && (!kerr.IsRetriable(e.Err) || topicchange.IsDeleted(e.Err)) {
 				return err
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/batchsize"
 	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/internal/codec/textfile"
 )
 
@@ -116,7 +117,7 @@ func Command(a *clikit.App) *cobra.Command {
 
 func producerOpts(a *clikit.App, p *producer) ([]kgo.Opt, error) {
 	opts := []kgo.Opt{
-		kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(-1),
+		kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(-1), topicchange.Option(),
 		// Without this option, records whose response was lost would never time out. The resulting
 		// gap in the sequence numbers is harmless, because nothing is produced after a failure.
 		kgo.AllowIdempotentProduceCancellation(),
@@ -256,7 +257,7 @@ func (p *producer) explain(r *kgo.Record, err error) error {
 		}
 		return fmt.Errorf("partition %d does not exist", p.partition)
 	}
-	return p.rejections.withReason(err)
+	return topicchange.Explain(p.rejections.withReason(err))
 }
 
 // readsJSON reports whether the input is JSON text. Other input can be binary.

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/internal/secure/client"
 	"github.com/moldau/moldau/internal/security/jaas"
 	"github.com/moldau/moldau/internal/security/mskiam"
@@ -174,6 +175,10 @@ func (t *SignalTopic) Read(execute func(Signal) error) (moved bool, err error) {
 	fetches := t.client.PollRecords(noWait, signalsMax)
 	fetches.EachError(func(topic string, _ int32, err error) {
 		t.warnings.Log(logger, "cannot read the signal topic %s: %v", topic, err)
+		if topicchange.IsDeleted(err) { // the client reads a new topic with that name from its start
+			t.client.PurgeTopicsFromConsuming(topic)
+			t.client.AddConsumeTopics(topic)
+		}
 	})
 	for _, r := range fetches.Records() {
 		// The time distinguishes a record that was executed from one in a recreated topic.
