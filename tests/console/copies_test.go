@@ -27,6 +27,7 @@ type copier struct {
 	*ledger
 	registry string
 	manual   *kgo.Client
+	imported int64 // the number of records in the topic copies
 }
 
 func startCopier(t *testing.T, properties ...string) *copier {
@@ -87,15 +88,25 @@ func (c *copier) resend(r *kgo.Record, edits string) *kgo.Record {
 	return c.at(written.Topic, written.Partition, written.Offset)
 }
 
-// copies returns a record after a resend, and after an export and an import in each format into the topic copies.
-func (c *copier) copies(r *kgo.Record) map[string]*kgo.Record {
-	all := map[string]*kgo.Record{"resend": c.resend(r, "")}
+// checkCopies checks a resend of consecutive records, and their export and import into the topic copies.
+func (c *copier) checkCopies(records ...*kgo.Record) {
+	first := records[0]
 	for _, form := range []string{"jsonl", "csv"} {
-		const format = "/topics/%s/export?from=offset&partition=%d&at=%d&limit=1&form=%s"
-		c.post("/topics/copies/import", c.get(fmt.Sprintf(format, r.Topic, r.Partition, r.Offset, form)))
-		all[form] = last(c.T, c.brokers, "copies")
+		const format = "/topics/%s/export?from=offset&partition=%d&at=%d&limit=%d&form=%s"
+		file := c.get(fmt.Sprintf(format, first.Topic, first.Partition, first.Offset, len(records), form))
+		c.post("/topics/copies/import", file)
+		for _, r := range records {
+			c.expect(form, c.at("copies", 0, c.imported), r)
+			c.imported++
+		}
 	}
-	return all
+	for _, r := range records {
+		got := c.resend(r, "")
+		c.expect("resend", got, r)
+		if got.Partition != r.Partition {
+			c.Errorf("a record moved from partition %d to %d", r.Partition, got.Partition)
+		}
+	}
 }
 
 // contents describes all bytes of a record, and distinguishes null from empty.
@@ -186,7 +197,7 @@ func awkwardText() *rapid.Generator[string] {
 }
 
 func generatedRecord(t *rapid.T, schemas []registered) *kgo.Record {
-	r := &kgo.Record{Topic: "sources", Partition: rapid.Int32Range(0, 3).Draw(t, "partition")}
+	r := &kgo.Record{Topic: "sources", Partition: 3}
 	plain := func() []byte {
 		if rapid.IntRange(0, 4).Draw(t, "null") == 0 {
 			return nil
@@ -217,16 +228,12 @@ func TestCopiesKeepEveryByte(t *testing.T) {
 	c.create("copies")
 	schemas := c.schemas("sources")
 	generator := rapid.Custom(func(t *rapid.T) *kgo.Record { return generatedRecord(t, schemas) })
+	var records []*kgo.Record
 	for seed := range 100 {
-		r := generator.Example(seed)
-		c.put(r)
-		for way, got := range c.copies(r) {
-			c.expect(fmt.Sprintf("seed %d, %s", seed, way), got, r)
-			if way == "resend" && got.Partition != r.Partition {
-				t.Errorf("seed %d: the record moved from partition %d to %d", seed, r.Partition, got.Partition)
-			}
-		}
+		records = append(records, generator.Example(seed))
 	}
+	c.put(records...)
+	c.checkCopies(records...)
 }
 
 func TestEditsKeepTheSchema(t *testing.T) {
@@ -338,9 +345,7 @@ func TestCopiesOfConfluentRecords(t *testing.T) {
 	const pairs = 6 // three schema types, with the ID before the payload and in a header
 	for i := range int64(pairs) {
 		ann, bob := c.at("sources", 0, 2*i), c.at("sources", 0, 2*i+1)
-		for way, got := range c.copies(ann) {
-			c.expect(way, got, ann)
-		}
+		c.checkCopies(ann)
 		const edit = `{"as":"schema","text":"{\"name\":\"bob\"}"}`
 		got := c.resend(ann, `,"key":`+edit+`,"value":`+edit)
 		c.expect("an edit", got, bob)

@@ -88,3 +88,24 @@ func TestResendDialog(t *testing.T) {
 	b.screenshot("import-preview")
 	b.checkNoErrors()
 }
+
+func TestResendAppliesOnce(t *testing.T) {
+	peer.Heavy(t)
+	c := startCopier(t)
+	b := open(t, c.console)
+	b.tryWrites([]writeCase{{
+		name: "resend", routes: []string{"POST /topics/{topic}/resend"}, submit: "Produce",
+		open: func(b *tab, name string) {
+			c.create(name)
+			c.put(&kgo.Record{Topic: name, Value: []byte("once")})
+			b.openResend(name)
+			b.see("Topic " + name + " in this cluster")
+		},
+		applied: func(name string) bool {
+			ends, _ := c.admin.ListEndOffsets(t.Context(), name)
+			return ends[name][0].Offset == 2
+		},
+		interfere: func(name string) { c.recreate(1, name) },
+		conflict:  "deleted or compacted",
+	}})
+}

@@ -11,7 +11,7 @@ const sampleRowsMax = 14;
 
 /** @param {Context} c @param {string} path The API path of the topic. */
 export function produce(c, path) {
-  dialog(`Produce message to ${c.parts[0]}`, (close) => {
+  dialog('Produce message', (close) => {
     const key = dataInput({ rows: 1 });
     const value = dataInput({ rows: 7, autofocus: true });
     const headers = dataInput({ rows: 2, placeholder: 'name=value, one per line' });

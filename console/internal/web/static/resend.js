@@ -33,6 +33,7 @@ export async function resend(c, path, message, formats) {
   if (draft.timestamp !== message.timestamp) {
     throw new Error('Another message now has this offset, because the topic was recreated or truncated. Search again.');
   }
+  const destination = h('b', null, draft.to);
   dialog('Edit and resend message', (close) => {
     const key = editor(draft.key, { rows: 1 });
     const value = editor(draft.value, { rows: 7, autofocus: true });
@@ -52,11 +53,12 @@ export async function resend(c, path, message, formats) {
       const edit = key.read(subjects.read().keySubject);
       return edit?.text === '' ? { text: null } : edit;
     };
-    const describePartition = () => {
+    const describeDestination = () => {
+      destination.textContent = to.value.trim() || '…';
       const stays = to.value.trim() === topic && !readKey();
       partition.placeholder = stays ? `${message.partition}, as in the original` : 'Automatic (by key)';
     };
-    describePartition();
+    describeDestination();
     const f = form('Produce', [
       h('p', { class: 'muted wrap' }, `A copy of offset ${number(message.offset)} in partition ${message.partition} ` +
         `of ${topic}. Everything that you do not edit keeps its bytes.`),
@@ -80,9 +82,9 @@ export async function resend(c, path, message, formats) {
         headers: headers.read(),
       }));
     }, button('Close', close));
-    f.addEventListener('input', describePartition);
+    f.addEventListener('input', describeDestination);
     return f;
-  });
+  }, { to: ['Topic ', destination] });
 }
 
 /** @param {Draft} draft */
