@@ -31,7 +31,9 @@ const (
 // be used, because it counts from the record's timestamp, and so rejects every old record.
 // task.watchWrites reports a write that takes long.
 func producerOpts() []kgo.Opt {
-	return []kgo.Opt{kgo.ProducerBatchMaxBytes(64 << 20), kgo.ProducerLinger(5 * time.Millisecond), topicchange.Option()}
+	return []kgo.Opt{
+		kgo.ProducerBatchMaxBytes(64 << 20), kgo.ProducerLinger(5 * time.Millisecond), topicchange.Option(),
+	}
 }
 
 // sender produces the records of a source, or the dead letters of a sink. It sends a record alone

@@ -87,8 +87,8 @@ func (r *request) encoder(keySubject, valueSubject string, unit timeunit.Unit) (
 	}
 	return func(e *recordfile.Entry) (err error) {
 		if e.KeyDecoded && keySubject == "" || e.ValueDecoded && valueSubject == "" {
-			return badRequest("this message was serialized with a schema, but the file has only its decoded or edited " +
-				"text: choose a subject to serialize it with")
+			return badRequest("this message was serialized with a schema, but the file has only its " +
+				"decoded or edited text: choose a subject to serialize it with")
 		}
 		if e.Key != nil && !e.KeyBytes {
 			e.Key, err = key(e.Key)

@@ -146,7 +146,8 @@ func (c *copier) register(subject, kind, text string) registered {
 		ID   int32
 		GUID uuid.UUID
 	}
-	resp, err := http.Post(c.registry+"/subjects/"+subject+"/versions", "application/json", strings.NewReader(string(body)))
+	url := c.registry + "/subjects/" + subject + "/versions"
+	resp, err := http.Post(url, "application/json", strings.NewReader(string(body)))
 	c.must(err)
 	defer resp.Body.Close()
 	c.must(json.NewDecoder(resp.Body).Decode(&stored))
@@ -164,7 +165,8 @@ func (c *copier) schemas(topic string) []registered {
 	avro := c.register(topic+"-value", "AVRO", fmt.Sprintf(record, `{"name":"s","type":"string"}`))
 	avro.payload = func(text string) []byte { return append(binary.AppendVarint(nil, int64(len(text))), text...) }
 	c.register(topic+"-value", "AVRO", fmt.Sprintf(record, `{"name":"n","type":"int","default":0}`))
-	req, err := http.NewRequestWithContext(c.Context(), "DELETE", c.registry+"/subjects/"+topic+"-value/versions/1", nil)
+	first := c.registry + "/subjects/" + topic + "-value/versions/1"
+	req, err := http.NewRequestWithContext(c.Context(), "DELETE", first, nil)
 	c.must(err)
 	resp, err := http.DefaultClient.Do(req)
 	c.must(err)

@@ -63,11 +63,13 @@ func TestResendDialog(t *testing.T) {
 	b.fill("Value", "{}")
 	b.press("Produce")
 	b.see("at offset 1")
-	c.expect("a tombstone", c.at("deleted", 0, 1), &kgo.Record{Key: []byte("k"), Value: append(document.number, "{}"...)})
+	r = &kgo.Record{Key: []byte("k"), Value: append(document.number, "{}"...)}
+	c.expect("a tombstone", c.at("deleted", 0, 1), r)
 
 	own := kgo.RecordHeader{Key: "trace", Value: []byte("7")}
 	c.put(&kgo.Record{Topic: "failed", Value: []byte("v"), Headers: []kgo.RecordHeader{
-		own, {Key: "__connect.errors.topic", Value: []byte("orders")}, {Key: "__connect.errors.offset", Value: []byte("0")},
+		own, {Key: "__connect.errors.topic", Value: []byte("orders")},
+		{Key: "__connect.errors.offset", Value: []byte("0")},
 	}})
 	b.openResend("failed")
 	b.screenshot("resend-dead-letter")

@@ -25,6 +25,7 @@ func TestRecordOrData(t *testing.T) {
 		{"# orders\n```json\n{\"id\":1}\r\n // two\r\n{\"id\":2}\n```", `null<{"id":1}> null<{"id":2}>`},
 		{"```\n[{\"id\":1}]\n```\n", `null<{"id":1}>`},
 		{"# orders\n{\"id\":1}\n{id}", "error: line 3 is not valid JSON"},
+		{"```csv\r\nkey,value\r\na,1\r\n```\r\n", "<a><1>"},
 		{"# orders\nkey,value\n#1,a\n", "<#1><a>"},
 	} {
 		got := read(c[0], false)

@@ -49,7 +49,17 @@ func Open(data []byte, whole bool) (f File, err error) {
 	case first[0] == '{' || first[0] == '[':
 		return File{records: jsonRecords(withoutRemarks(text), whole)}, nil
 	}
-	return openCSV(text, whole)
+	return openCSV(unfenced(text), whole)
+}
+
+// unfenced removes a Markdown fence around the whole text. The other lines keep their numbers.
+func unfenced(text string) string {
+	first, rest, _ := strings.Cut(text, "\n")
+	inner, isClosed := strings.CutSuffix(strings.TrimRight(rest, "\r\n"), "\n```")
+	if !isClosed || !strings.HasPrefix(first, "```") {
+		return text
+	}
+	return "\n" + inner
 }
 
 // isRemark reports whether a line is a comment or a Markdown fence. No line of JSON starts like these.

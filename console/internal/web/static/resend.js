@@ -143,7 +143,7 @@ function headerList(draft) {
     const name = h('input', { class: 'mono', value: header.name, placeholder: 'Name', 'aria-label': 'Header name' });
     const initial = name.value;
     const placeholder = header.value.text === null ? 'null' : null;
-    const value = editor(header.value, { rows: 1, placeholder, 'aria-label': 'Header value' });
+    const value = editor(header.value, { rows: 1, wrap: 'off', placeholder, 'aria-label': 'Header value' });
     const read = () => {
       if (source !== null) return { source, name: name.value === initial ? null : name.value, value: value.read('') };
       return name.value || value.input.value ? { name: name.value, value: value.entered('') } : null;

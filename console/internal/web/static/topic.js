@@ -179,7 +179,8 @@ function actions(c, name, path) {
   });
   return h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
     foldButton('Topic actions'),
-    c.may('topic:write') && !c.may('topic:read') && button('Produce message', () => produce(c, path)), // The Messages tab is hidden.
+    c.may('topic:write') && !c.may('topic:read') &&
+      button('Produce message', () => produce(c, path)), // The Messages tab is hidden.
     c.may('topic:write') && button('Import messages', () => importFile(c, path)),
     c.may('topic:alter') && asyncButton('Add partitions', () => addPartitions(c, path)),
     c.may('cluster:alter') && asyncButton('Change replication factor', () => changeReplicas(c, path)),
