@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -121,6 +122,7 @@ func run(ctx context.Context, h *service.Host) error {
 		mux.Handle("/api/sign-out", signIn)
 	}
 	asks.Layouts = layouts
+	asks.Entropy, asks.WatchCaller = h.Entropy, h.WatchCaller
 	asks.Memory, asks.Decompressor = h.Memory, h.Decompressor
 	handler := api.New(asks)
 	defer func() {
@@ -205,7 +207,11 @@ func newClusters(h *service.Host) ([]*api.Cluster, error) {
 			return nil, err
 		}
 		monitor := usage.New(own, watcher.Picture, h.Clock, h.Settings.Millis("moldau.console.refresh.ms"))
-		return &api.Cluster{Name: name, Client: client, Watch: watcher, Usage: monitor}, nil
+		dial := func(caller *service.Caller, more ...kgo.Opt) (*kgo.Client, func(), error) {
+			client, err := h.ClientAs(caller, slices.Concat(opts, more)...)
+			return client, func() { h.CloseClient(client) }, err
+		}
+		return &api.Cluster{Name: name, Client: client, Dial: dial, Watch: watcher, Usage: monitor}, nil
 	}
 	first, err := add(h.Settings.Text("moldau.console.name"))
 	if err != nil {

@@ -35,6 +35,8 @@ type Cluster struct {
 	Name   string
 	Client *kgo.Client // uses the console's own credentials
 	Watch  *watch.Watcher
+	// Dial creates a client for a job, which acts as the caller. The caller is nil without authentication.
+	Dial func(*service.Caller, ...kgo.Opt) (client *kgo.Client, close func(), err error)
 	// Signed is true if callers authenticate against this cluster. Their requests then use their
 	// own credentials.
 	Signed bool
@@ -81,6 +83,9 @@ type Config struct {
 	Clock    clock.Clock
 	ReadOnly bool
 	Masks    []Mask
+	// Entropy and WatchCaller are those of the service. Only jobs need them.
+	Entropy     clock.Entropy
+	WatchCaller func(context.Context, *service.Caller)
 	// Unmasked lists the users to whom Masks do not apply.
 	Unmasked []string
 	// Layouts holds the formats of records that have no schema ID.
@@ -102,6 +107,7 @@ type API struct {
 	activity  activity
 	probes    probes
 	facts     factCache
+	jobs      jobTable
 	mover     mover
 	presences presenceCache
 	mux       *http.ServeMux
@@ -149,10 +155,14 @@ func (a *API) routes() {
 	a.stream("GET /topics/{topic}/export", "", a.exportRecords)
 	a.read("/topics/{topic}/record", a.oneRecord)
 	a.change("POST /topics/{topic}/records", "produced a message to", writeRecord)
-	a.change("POST /topics/{topic}/import", "imported messages into", importRecords)
+	a.change("POST /topics/{topic}/import", "started an import into", importRecords)
 	a.read("/topics/{topic}/message-types", messageTypes)
 	a.read("/topics/{topic}/dead-letter-sinks", deadLetterSinks)
-	a.stream("POST /topics/{topic}/redrive", "redrove messages from", a.redrive)
+	a.stream("POST /topics/{topic}/redrive", "started a redrive of", a.redrive)
+	a.read("/jobs", listJobs)
+	a.read("/topics/{topic}/jobs/{job}", showJob)
+	a.change("POST /topics/{topic}/jobs/{job}/stop", "stopped a job of", stopJob)
+	a.change("DELETE /topics/{topic}/jobs/{job}", "dismissed a job of", dismissJob)
 
 	a.read("/groups", groups)
 	a.read("/group", group)

@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/moldau/moldau/console/internal/cells"
 	"github.com/moldau/moldau/console/internal/recordfile"
 	"github.com/moldau/moldau/console/records"
-	"github.com/moldau/moldau/internal/client/kafkaclient/batchsize"
+	"github.com/moldau/moldau/internal/client/job"
 	"github.com/moldau/moldau/internal/codec/timeunit"
 	"github.com/moldau/moldau/internal/service"
 )
@@ -19,14 +17,20 @@ import (
 // previewMax is the number of records shown in the preview of an import.
 const previewMax = 5
 
-// importRecords produces the records in an uploaded file. It produces nothing unless the whole file
-// is valid. With the query parameter dry, it only returns a preview. The parameters keySubject and
+// importRecords starts or continues a job (see jobRequest) that produces the records in an uploaded file. It
+// produces nothing unless the whole file is valid.
+// With the query parameter dry, it only returns a preview. The parameters keySubject and
 // valueSubject select the schemas to serialize with, and whole is passed to recordfile.Open. timeUnit is the
 // unit of the numbers in date and time fields.
 //
 // The records can be many times as large as the file. importRecords therefore reads the file twice: first to
 // check the records, and then to produce them.
-func importRecords(r *request) (any, error) {
+func importRecords(original *request) (any, error) {
+	r, err := original.forJob()
+	if err != nil {
+		return nil, err
+	}
+	defer r.abandon()
 	in, err := r.openImport()
 	if err != nil {
 		return nil, err
@@ -35,22 +39,24 @@ func importRecords(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.about = fmt.Sprintf("%s (%s)", r.PathValue("topic"), plural(count, "message"))
+	config, notStored, err := r.importConfig(count)
+	if err != nil {
+		return nil, err
+	}
+	original.about = fmt.Sprintf("%s (%s)", r.PathValue("topic"), plural(count, "message"))
 	if r.URL.Query().Get("dry") != "" {
 		return map[string]any{
 			"records": count, "tombstones": in.tombstones, "first": first, "ignored": orEmpty(in.file.Ignored),
+			"notStored": notStored,
 		}, nil
 	}
-	written, err := in.produce()
-	if err != nil {
-		return nil, fmt.Errorf("only %d of %d messages were produced: %w", written, count, err)
-	}
-	return map[string]any{"records": written}, nil
+	return r.startImport(original.Context(), config, in)
 }
 
 // fileImport is an uploaded file, with the means to turn its entries into records.
 type fileImport struct {
-	batcher *batcher
+	request *request
+	limits  *job.Limits
 	file    recordfile.File
 	columns cells.Columns // nil unless a schema gives CSV cells their types
 	encode  func(*recordfile.Entry) error
@@ -69,7 +75,7 @@ func (r *request) openImport() (*fileImport, error) {
 		return nil, httpError{service.StatusOf(err, http.StatusBadRequest), "the upload failed: " + err.Error()}
 	}
 	params := r.URL.Query()
-	in := &fileImport{batcher: newBatcher(r)}
+	in := &fileImport{request: r, limits: job.NewLimits(r.client)}
 	in.file, err = recordfile.Open(data, params.Get("whole") != "")
 	if err != nil {
 		return nil, badRequest(err.Error())
@@ -100,13 +106,13 @@ func (in *fileImport) each(visit func(plain records.Record, e recordfile.Entry) 
 		if in.columns != nil {
 			e.Value = in.columns.Convert(e.Value)
 		}
-		e.Topic = in.batcher.PathValue("topic")
+		e.Topic = in.request.PathValue("topic")
 		plain := records.Record{Key: e.Key, Value: e.Value, Headers: e.Headers}
 		failure = in.encode(&e)
 		if failure != nil {
 			failure = fmt.Errorf("line %d: %w", e.Line, failure)
 		} else {
-			failure = cmp.Or(in.batcher.Context().Err(), visit(plain, e))
+			failure = cmp.Or(in.request.Context().Err(), visit(plain, e))
 		}
 		return failure
 	})
@@ -119,8 +125,11 @@ func (in *fileImport) each(visit func(plain records.Record, e recordfile.Entry) 
 // check returns the number of records and a preview, or the error of the first invalid line.
 func (in *fileImport) check() (count int, first []records.View, err error) {
 	err = in.each(func(plain records.Record, e recordfile.Entry) error {
-		if in.batcher.isTooLarge(e.Record) {
+		if in.limits.IsTooLarge(in.request.Context(), e.Record) {
 			return badRequest(fmt.Sprintf("line %d: the message exceeds the topic's max.message.bytes", e.Line))
+		}
+		if in.limits.LacksKey(in.request.Context(), e.Record) {
+			return badRequest(fmt.Sprintf("line %d has no key, which a compacted topic requires", e.Line))
 		}
 		if count < previewMax {
 			shown := plain
@@ -133,32 +142,4 @@ func (in *fileImport) check() (count int, first []records.View, err error) {
 		return nil
 	})
 	return count, first, err
-}
-
-// produce returns the number of acknowledged records.
-func (in *fileImport) produce() (written int, err error) {
-	var piece []*kgo.Record
-	pieceBytes := 0
-	flush := func() error {
-		err := in.batcher.produce(piece, 0, func(acked []*kgo.Record) error {
-			written += len(acked)
-			return nil
-		})
-		piece = nil
-		pieceBytes = 0
-		return err
-	}
-	err = in.each(func(_ records.Record, e recordfile.Entry) (err error) {
-		bytes := batchsize.Plain(e.Record)
-		if len(piece) == stepRecordsMax || pieceBytes+bytes > stepBytesMax {
-			err = flush()
-		}
-		piece = append(piece, e.Record)
-		pieceBytes += bytes
-		return err
-	})
-	if err == nil {
-		err = flush()
-	}
-	return written, err
 }

@@ -3,7 +3,6 @@ package api
 import (
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/moldau/moldau/internal/client/admin"
@@ -27,12 +26,6 @@ func (r *request) internalTopics() (internalTopics, error) {
 }
 
 func (t internalTopics) has(topic string) bool { return t.ofCluster.Has(topic) || t.marked(topic) }
-
-// mayHave also matches the usual names of Kafka Connect's and MirrorMaker's topics, which those
-// programs do not declare to the cluster.
-func (t internalTopics) mayHave(topic string) bool {
-	return t.has(topic) || admin.IsInternalTopic(topic) || strings.HasSuffix(topic, ".internal")
-}
 
 // rejectInternal returns an error if a topic is internal.
 func (r *request) rejectInternal(topic string) error {

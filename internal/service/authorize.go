@@ -1,6 +1,7 @@
 package service
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -62,6 +63,25 @@ func (d *authorizingConn) requirements(req kmsg.Request) (list []requirement, er
 		if r.TransactionalID != nil {
 			add(acl.TransactionalID, *r.TransactionalID)
 		}
+	case *kmsg.AddPartitionsToTxnRequest:
+		if r.Version > 3 {
+			return nil, errors.New("only brokers send this version of AddPartitionsToTxn")
+		}
+		add(acl.TransactionalID, r.TransactionalID)
+		for _, t := range r.Topics {
+			add(acl.Topic, t.Topic)
+		}
+	case *kmsg.AddOffsetsToTxnRequest:
+		add(acl.TransactionalID, r.TransactionalID)
+		add(acl.Group, r.Group)
+	case *kmsg.TxnOffsetCommitRequest:
+		add(acl.TransactionalID, r.TransactionalID)
+		add(acl.Group, r.Group)
+		for _, t := range r.Topics {
+			add(acl.Topic, t.Topic)
+		}
+	case *kmsg.EndTxnRequest:
+		add(acl.TransactionalID, r.TransactionalID)
 	case *kmsg.FetchRequest:
 		for i := 0; i < len(r.Topics) && err == nil; i++ {
 			topic(r.Topics[i].Topic, r.Topics[i].TopicID)

@@ -47,6 +47,8 @@ type Caller struct {
 	key    [sha256.Size]byte // identifies the credentials
 	as     []kgo.Opt         // make a client act as the caller
 	header string            // the Authorization header; empty for a certificate
+	// isAdmitted repeats the local check of the credentials. It is nil if the cluster checks them.
+	isAdmitted func() bool
 	// valid is canceled by revoke, when the cluster rejects credentials that it had accepted.
 	valid      context.Context
 	revoke     context.CancelFunc

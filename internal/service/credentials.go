@@ -65,6 +65,9 @@ func (c *callers) credentialsOf(r *http.Request, session bool) (credentials, err
 		}
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
 		return credentials{key: sha256.Sum256([]byte(host + " " + header)), header: header, host: host, rules: c.passwordRules, verify: func() (string, acl.Groups, time.Duration, error) {
+			if !c.passwords.admits(name, password) {
+				return "", "", 0, errUnknownCaller
+			}
 			return name, "", callerTTL, nil
 		}}, nil
 	}
@@ -113,8 +116,9 @@ func (c *callers) certificateCredentials(r *http.Request) (creds credentials, er
 		creds.host, creds.name, groups = original.Host, original.Principal.Name, original.Groups
 	}
 	creds.key = sha256.Sum256(append(fmt.Appendf(nil, "%q %q %q", creds.host, creds.name, string(groups)), shown.Raw...))
-	user, left := creds.name, shown.NotAfter.Sub(c.host.now())
+	user := creds.name
 	creds.verify = func() (string, acl.Groups, time.Duration, error) {
+		left := shown.NotAfter.Sub(c.host.now())
 		if left <= 0 { // the certificate was valid when the connection was opened
 			return "", "", 0, errors.New("the certificate has expired")
 		}
@@ -148,6 +152,10 @@ func (c *callers) authenticateLocally(caller *Caller, creds credentials) error {
 	caller.who = acl.Caller{Principal: acl.User(user), Host: creds.host, Groups: groups}
 	if err := caller.rules.checkForwarding(); err != nil {
 		return err
+	}
+	caller.isAdmitted = func() bool {
+		_, _, _, err := creds.verify()
+		return err == nil
 	}
 	ends := c.host.Clock.Mono().Add(left)
 	c.mu.Lock()

@@ -69,6 +69,18 @@ func (m *requestMemory) release() {
 	m.prepaid = 0
 }
 
+// KeepMemory passes the memory of a request to work that continues after it. Only the handler's goroutine may call
+// KeepMemory, and the work must call release.
+func KeepMemory(ctx context.Context) (release func()) {
+	m := memoryOf(ctx)
+	if m == nil {
+		return func() {}
+	}
+	kept := m.held
+	m.held, m.prepaid = m.host.Reserve(), 0
+	return func() { kept.Release(kept.Bytes()) }
+}
+
 // admitBody reserves the memory for a large body, or all that an earlier attempt of the request has needed.
 func (m *requestMemory) admitBody(bodyBytes int64) error {
 	bytes := max(bodyCopies*int(bodyBytes), m.host.rejections.needed(bodyBytes, m.host.Clock.Mono()))

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/http"
@@ -43,6 +44,24 @@ func (c *callers) recheck(caller *Caller, creds credentials, r *http.Request) {
 	defer c.host.CloseClient(client)
 	if err := client.Ping(r.Context()); err != nil && r.Context().Err() == nil {
 		caller.checked = caller.checked.Add(callerTTL)
+	}
+}
+
+// WatchCaller repeats the authentication of a caller until ctx ends, for work that continues without requests. A
+// failure ends the contexts of Caller.Retain. The Caller may be nil.
+func (h *Host) WatchCaller(ctx context.Context, caller *Caller) {
+	for caller != nil && h.Clock.Sleep(sessionRecheckInterval, ctx.Done()) {
+		if caller.isAdmitted != nil {
+			if !caller.isAdmitted() {
+				caller.revoke()
+			}
+			continue
+		}
+		client, err := h.client(caller.as, []kgo.Opt{kgo.WithHooks(revoker{caller})})
+		if err == nil {
+			_ = client.Ping(ctx) // the hook handles a rejection
+			h.CloseClient(client)
+		}
 	}
 }
 

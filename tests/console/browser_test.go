@@ -286,9 +286,7 @@ func TestConsole(t *testing.T) {
 	b.press("Close")
 	b.openRecord()
 	b.press("Redrive message")
-	b.see("1 would be sent to payments")
-	b.press("Redrive")
-	b.see("1 sent to payments")
+	b.see("1 skipped because an earlier redrive has sent the message")
 
 	b.visit("groups")
 	b.see("billing <b>worker</b>")

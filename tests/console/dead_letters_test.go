@@ -88,8 +88,9 @@ func TestRedriveOfShareGroups(t *testing.T) {
 	l.write(l.plain, "other", trap)
 	l.post("/topics/other/redrive", `{"to":"tiny","remove":true}`, "exceeds the max.message.bytes", "nothing was deleted")
 	l.command("topic create keyed --config cleanup.policy=compact", "")
-	l.post("/topics/other/redrive", `{"to":"keyed","remove":true}`, "failed after 0 messages were sent: topic keyed")
+	l.post("/topics/other/redrive", `{"to":"keyed","remove":true}`, "has no key", "nothing was deleted")
 	l.post("/topics/jobs/empty", `{}`)
+	l.command("group delete dlq.false.moldau-redrive", "") // forgets that its letter was sent
 	l.post("/topics/dlq.false/redrive", `{"remove":true}`, "is deleted or not committed", "nothing was deleted")
 }
 

@@ -91,9 +91,10 @@ func TestRedriveDeletesWhatItSent(t *testing.T) {
 	if got := redrive("from=oldest", `{"remove":true,"rate":1}`, func(r redriven) bool { return r.Sent > 0 }); got.Sent == 0 || got.Done || got.To["jobs"] != got.Sent || start() != 0 {
 		t.Errorf("stopped: %+v; the partitions begin at %d together, want 0", got, start())
 	}
-	if got := redrive("from=oldest", `{"remove":true}`, whole); got.Sent != 20 || !got.Removed || start() != 20 {
+	if got := redrive("from=oldest", `{"remove":true}`, whole); got.Sent >= 20 || !got.Removed || start() != 20 {
 		t.Errorf("%+v; the partitions begin at %d together, want 20: those that were sent", got, start())
 	}
+	(&ledger{T: t, brokers: n.Kafka}).expectOnce("jobs", kgo.ReadUncommitted(), numbers(0, 20))
 }
 
 // Neither a header nor a request can make the console change the topic of a service.

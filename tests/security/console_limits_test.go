@@ -91,11 +91,18 @@ func TestConsoleLimitsAndPermissions(t *testing.T) {
 	const redrive = " POST /topics/letters/redrive?from=oldest"
 	c.Expect(`root POST /topics/compacted/redrive?from=oldest {"remove":true}`, "4", "nothing was sent, because the messages could not be deleted")
 	c.Expect("jana"+redrive+` {"remove":true}`, "403", "nothing was sent")
+	c.Expect("jana"+redrive+" {}", "403", "--transactional-id letters.moldau- --prefixed")
+	for on, op := range map[acl.ResourceType]acl.Operation{acl.Group: acl.Read, acl.TransactionalID: acl.Write} {
+		rule := allow("jana", op, on, "letters.moldau-")
+		rule.Pattern = acl.Prefixed
+		check(admin.NewClient(root, waitTimeout).CreateACLs(t.Context(), []acl.Rule{rule}))
+	}
+	c.Await("jana"+redrive+"&dry=1 {}", `"done":true`)
 	c.Expect("jana"+redrive+" {}", "200", `"to":{"small":9},"unknown":1,"skipped":{"you are not authorized to write to the original topic":1},"sent":9`)
 	letter("letters", "small", "unsent", randomText(3000))
 	letter("letters", "small", "z", strings.Repeat("z", 10_000)) // it fits when it is compressed
-	c.Expect("root"+redrive+"&dry=1 {}", "200", `"to":{"large":1,"small":10},"unknown":1,"skipped":{"the message exceeds`)
-	c.Expect("root"+redrive+" {}", "200", `"sent":11`)
+	c.Expect("root"+redrive+"&dry=1 {}", "200", `"to":{"large":1,"small":1},"unknown":1,"skipped":{"an earlier redrive`)
+	c.Expect("root"+redrive+" {}", "200", `"sent":2`)
 	c.Expect(`root POST /topics/large/records {"value":"`+randomText(1_500_000)+`"}`, "200", `"offset":1`)
 	line := func(key string, size int) string {
 		return fmt.Sprintf(`{"key":%q,"value":%q}`+"\n", key, randomText(size))
@@ -103,7 +110,7 @@ func TestConsoleLimitsAndPermissions(t *testing.T) {
 	c.Expect("root POST /topics/small/import "+line("unsent", 1)+line("unsent", 3000), "400", "line 2: the message exceeds")
 	c.Expect("root POST /topics/small/import "+line("a", 2000)+line("b", 2000), "200", `"records":2`)
 
-	want := keys + keys + "zab"
+	want := keys + "zab"
 	reader := asRoot(kgo.ConsumeTopics("small"))
 	got := ""
 	for !t.Failed() && !strings.HasSuffix(got, "b") {

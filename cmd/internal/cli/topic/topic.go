@@ -16,7 +16,8 @@ import (
 // Command returns the topic command.
 func Command(a *clikit.App) *cobra.Command {
 	return clikit.Parent("topic", "Create, list, describe, alter and delete topics",
-		createCommand(a), listCommand(a), describeCommand(a), deleteCommand(a), purgeCommand(a), alterCommand(a), electCommand(a), reassignCommand(a), storageCommand(a), verifyCommand(a))
+		createCommand(a), listCommand(a), describeCommand(a), deleteCommand(a), purgeCommand(a), redriveCommand(a),
+		alterCommand(a), electCommand(a), reassignCommand(a), storageCommand(a), verifyCommand(a))
 }
 
 func listCommand(a *clikit.App) *cobra.Command {

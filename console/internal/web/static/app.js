@@ -23,6 +23,7 @@ const pages = {
   topics: { name: 'Topics', load: () => import('./topics.js') },
   groups: { name: 'Consumer groups', load: () => import('./groups.js') },
   queues: { name: 'Queues', overflow: true, load: () => import('./queues.js') },
+  jobs: { name: 'Jobs', overflow: true, load: () => import('./jobs.js') },
   schemas: { name: 'Schema Registry', overflow: true, needs: ['schemas:read'], probe: '/registry/subjects', load: () => import('./schemas.js') },
   connectors: { name: 'Connectors', needs: ['connectors:read'], probe: '/connect/connectors', load: () => import('./connectors.js') },
   sql: { name: 'SQL', overflow: true, load: () => import('./sql.js') },

@@ -1,11 +1,14 @@
 // The dialog that imports messages from a file. It shows a preview before it produces anything.
+/** @import { Params } from './api.js' */
 /** @import { Context } from './page.js' */
-/** @import { ImportResult } from './types.js' */
-import { query } from './api.js';
+/** @import { ImportResult, Job } from './types.js' */
+import { query, request } from './api.js';
 import { button, dialog, errorMessage, field, form, h, render, select, toast } from './dom.js';
 import { count } from './format.js';
 import { importPreview } from './import-preview.js';
+import { isActive, jobPanel, newJobId } from './job-panel.js';
 import { manualLink } from './manual-link.js';
+import { apiUrl } from './page.js';
 import { subjectFields } from './produce.js';
 
 /** @type {[string, string][]} */
@@ -25,25 +28,48 @@ export function importFile(c, path) {
     const file = h('input', { type: 'file', required: true, accept: '.jsonl,.json,.csv,.tsv,.txt,.ndjson' }), whole = h('input', { type: 'checkbox' });
     const subjects = subjectFields(c, null), plan = h('div', { class: 'plan', 'aria-live': 'polite' });
     const timeUnit = select(TIME_UNITS);
-    /** @param {boolean} dry @returns {Promise<ImportResult>} */
-    const upload = async (dry) => {
+    const content = h('div', { class: 'stack' }), uploads = new AbortController();
+    let jobId = newJobId();
+    /** @template T @param {Params} params @returns {Promise<T>} */
+    const upload = async (params) => {
       await subjects.loaded;
-      const options = { dry, whole: whole.checked, timeUnit: timeUnit.value, ...subjects.read() };
-      return c.send('POST', `${path}/import${query(options)}`, file.files?.[0]);
+      const options = { ...params, whole: whole.checked, timeUnit: timeUnit.value, ...subjects.read() };
+      return request('POST', apiUrl(c, `${path}/import${query(options)}`), file.files?.[0], uploads.signal);
+    };
+    let isSubmitted = false;
+    const cancel = async () => {
+      uploads.abort();
+      close();
+      if (!isSubmitted) return;
+      try {
+        await c.send('POST', `${path}/jobs/${jobId}/stop`);
+        toast('The import had already started, and was stopped. The Jobs page shows what it has sent.');
+      } catch { /* The job has not started. */ }
+    };
+    /** @param {Job} job */
+    const onChange = (job) => {
+      if (!isActive(job)) dispatchEvent(new Event('messages-changed'));
+      if (job.state !== 'done') return;
+      close();
+      toast(`Imported ${count(job.sent, 'message')}.`);
     };
     let latest = 0;
     const preview = async () => {
       const id = ++latest;
+      jobId = newJobId();
       if (!file.files?.length) return render(plan);
       render(plan, h('p', { class: 'muted' }, 'Reading the file…'));
       try {
-        const result = await upload(true);
-        if (id === latest) render(plan, importPreview(result));
+        /** @type {ImportResult} */
+        const result = await upload({ dry: true });
+        const warning = result.notStored && h('p', { class: 'note wrap' },
+          `You can stop this import, but not continue it, because ${result.notStored}`);
+        if (id === latest) render(plan, warning, importPreview(result));
       } catch (err) {
         if (id === latest) render(plan, h('p', { class: 'error' }, errorMessage(err)));
       }
     };
-    return form('Import', [
+    render(content, form('Import', [
       h('p', null, 'Supported formats: JSON lines, a JSON array, or CSV with the columns “key” and “value”. ', manualLink(c, 'Read the manual', 'use-the-console', 'export-and-import-records')),
       h('div', { class: 'stack', onchange: preview }, field('File', file),
         h('label', { class: 'check' }, whole, 'Use each entire row or object as the message value (JSON)'),
@@ -51,11 +77,14 @@ export function importFile(c, path) {
       plan,
     ], async () => {
       latest++;
-      render(plan, h('p', { class: 'muted' }, 'Importing…'));
-      const { records } = await upload(false).finally(() => render(plan));
-      close();
-      toast(`Imported ${count(records, 'message')}.`);
-      dispatchEvent(new Event('messages-changed'));
-    }, button('Cancel', close));
+      isSubmitted = true;
+      render(plan, h('p', { class: 'muted' }, 'Uploading and checking the file…'));
+      /** @type {Job} */
+      const job = await upload({ job: jobId, name: file.files?.[0]?.name }).finally(() => render(plan));
+      const panel = jobPanel(c, job, { file: file.files?.[0], onChange });
+      render(content, panel.element, h('div', { class: 'buttons' }, button('Close', close)));
+      content.dispatchEvent(new Event('submitted', { bubbles: true }));
+    }, button('Cancel', cancel)));
+    return content;
   });
 }

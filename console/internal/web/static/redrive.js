@@ -1,9 +1,10 @@
 // Sends messages from a dead letter queue back to their original topics, after a preview of the destinations.
 /** @import { Context } from './page.js' */
-/** @import { Message, RedriveUpdate } from './types.js' */
+/** @import { Job, Message, RedriveUpdate } from './types.js' */
 import { query, stream } from './api.js';
-import { button, dialog, errorMessage, field, h, render } from './dom.js';
+import { asyncButton, button, dialog, errorMessage, field, h, render } from './dom.js';
 import { number } from './format.js';
+import { destinations, jobPanel, newJobId, skipNotes } from './job-panel.js';
 import { apiUrl } from './page.js';
 import { topicWriteCheck } from './permissions.js';
 import { zoneOf } from './zone.js';
@@ -73,15 +74,32 @@ export function redriveOffer(c, topic, path) {
   };
 }
 
-/** @param {RedriveUpdate | undefined} update @param {boolean} dry @param {string} [prefix] */
-function summary(update, dry, prefix = '') {
-  const sent = Object.entries(update?.to ?? {}).map(([topic, n], i) => [i ? '; ' : '', `${number(n)} ${dry ? 'would be sent' : 'sent'} to `, h('b', null, topic)]);
-  const notes = Object.entries(update?.skipped ?? {}).map(([reason, n]) => `${number(n)} skipped because ${reason}.`);
-  if (update?.progress.withheld) notes.push(`Up to ${number(update.progress.withheld)} held back by an open transaction.`);
+/** @param {RedriveUpdate} update */
+function summary(update) {
+  const sent = destinations(update.to, 'would be sent'), { withheld, share } = update.progress;
+  const none = update.done ? 'No messages to send' : 'No messages so far';
   return [
-    h('p', { class: sent.length ? 'note good' : 'note' }, prefix, sent.length ? sent : update?.done ? 'No messages to send' : 'No messages so far', '.',
-      update?.removed ? ' The messages were deleted from this topic.' : ''),
-    notes.map((text) => h('p', { class: 'note' }, text)),
+    h('p', { class: sent.length ? 'note good' : 'note' }, sent.length ? sent : none, '.'),
+    skipNotes(update.skipped),
+    withheld ? h('p', { class: 'note' }, `Up to ${number(withheld)} held back by an open transaction.`) : null,
+    !update.done && h('progress', { max: 1, value: share, 'aria-label': 'Preview progress' }),
+  ];
+}
+
+/**
+ * Explains the letters that do not name their topic. It offers a topic only if no other one can be their origin.
+ * @param {Sink[]} sinks @param {string[]} named The destinations of the other letters.
+ * @param {(topic: string) => void} choose
+ */
+function originHints(sinks, named, choose) {
+  const topics = new Set([...sinks.flatMap((sink) => sink.topics), ...named]), [only] = topics;
+  const isCertain = topics.size === 1 && sinks.every((sink) => sink.topics.length > 0);
+  return [
+    sinks.map((sink) => h('p', null, `The connector ${sink.name} writes its dead letters here, and reads `,
+      sink.topics.join(', ') || 'the topics that match a pattern', '.')),
+    isCertain && only ? button(`Use ${only}`, () => choose(only), { class: 'plain' }) : h('p', null,
+      'The letters can come from several topics, and a target topic receives all of them. Enter one only with a ',
+      'filter that selects its letters. For future letters, set errors.deadletterqueue.context.headers.enable=true.'),
   ];
 }
 
@@ -94,17 +112,14 @@ function summary(update, dry, prefix = '') {
 function redrive(c, path, sinks, problem, message) {
   const filter = h('input', { placeholder: 'All messages', class: 'mono', value: new URLSearchParams(location.search).get('q') ?? '', oninput: changed });
   const target = h('input', { placeholder: 'Original topic of each message', oninput: changed });
-  const rate = h('input', { type: 'number', min: 1, placeholder: 'Unlimited' }), remove = h('input', { type: 'checkbox' });
+  const rate = h('input', { type: 'number', min: 1, placeholder: 'Unlimited' });
+  const remove = h('input', { type: 'checkbox', onchange: changed });
   const status = h('div', { class: 'wrap', 'aria-live': 'polite' });
-  const preview = button('Dry run', () => run(true)), send = button('Redrive', () => rate.reportValidity() && run(false), { class: 'main' });
-  const hints = h('div', { class: 'wrap muted', hidden: true }, problem ? `No target topic can be suggested: ${problem}` : null,
-    sinks.map(({ name, topics }) => h('p', null, `The connector ${name} writes its dead letters here. `, topics.map((topic) => [button(`Use ${topic}`, () => {
-      target.value = topic;
-      changed();
-    }, { class: 'plain' }), ' ']))));
-  let running = new AbortController(), timer = 0;
-  /** @type {string[]} The destinations that the last preview showed. */
-  let shown = [];
+  const preview = button('Dry run', dryRun), send = asyncButton('Redrive', start, { class: 'main' });
+  const hints = h('div', { class: 'wrap muted' }), content = h('div', { class: 'stack' });
+  let running = new AbortController(), timer = 0, jobId = '', closeDialog = () => {};
+  /** @type {Record<string, number>} What the last preview showed. */
+  let shown = {};
 
   function cancel() {
     clearTimeout(timer);
@@ -115,52 +130,70 @@ function redrive(c, path, sinks, problem, message) {
 
   function changed() {
     cancel();
-    timer = setTimeout(() => run(true), typingPauseMs);
+    timer = setTimeout(dryRun, typingPauseMs);
   }
 
-  /** @param {boolean} sending */
-  function lock(sending) {
-    for (const e of [filter, target, rate, remove, preview, ...hints.querySelectorAll('button')]) e.disabled = sending;
+  /** @param {string} topic */
+  function choose(topic) {
+    target.value = topic;
+    changed();
   }
 
-  /** @param {boolean} dry */
-  async function run(dry) {
+  function scope() {
+    if (message) return { one: true, from: 'offset', at: message.offset, partition: message.partition };
+    return { from: 'oldest', q: filter.value, tz: zoneOf(filter.value), ...pageFormats() };
+  }
+
+  async function dryRun() {
     cancel();
-    const current = running;
-    /** @type {RedriveUpdate | undefined} */
-    let last;
+    const current = running, to = target.value.trim();
     /** @param {RedriveUpdate} update */
     const onUpdate = (update) => {
-      last = update;
-      render(status, summary(update, dry), update.done ? null : h('div', { class: 'progress' },
-        h('progress', { max: 1, value: update.progress.share, 'aria-label': 'Redrive progress' }), button('Stop', () => current.abort(), { 'data-key': 'stop' })));
-      if (!dry || !update.done) return;
-      shown = Object.keys(update.to);
-      send.disabled = !shown.length;
-      hints.hidden = !update.unknown;
+      render(status, summary(update));
+      if (!update.done) return;
+      shown = update.to;
+      jobId = newJobId();
+      send.disabled = !Object.keys(shown).length && (!remove.checked || update.unknown > 0);
+      if (to) return; // The hints still apply to the target that the user has entered.
+      const lacksOrigin = Object.keys(update.skipped ?? {}).some((reason) => reason.startsWith('no header names'));
+      render(hints, lacksOrigin && [
+        problem && `No target topic can be suggested: ${problem}`,
+        sinks.length > 0 && originHints(sinks, Object.keys(shown), choose),
+      ]);
     };
-    const scope = message ? { one: true, from: 'offset', at: message.offset, partition: message.partition } : { from: 'oldest', q: filter.value, tz: zoneOf(filter.value), ...pageFormats() };
-    render(status, h('p', { class: 'note' }, dry ? 'Finding the destinations…' : 'Sending…'));
-    lock(!dry);
+    render(status, h('p', { class: 'note' }, 'Finding the destinations…'));
     try {
-      await stream(apiUrl(c, `${path}/redrive${query({ ...scope, dry })}`), current.signal, onUpdate,
-        { to: target.value.trim(), ...dry ? {} : { only: shown, rate: Number(rate.value), remove: remove.checked } });
+      await stream(apiUrl(c, `${path}/redrive${query({ ...scope(), dry: true })}`), current.signal, onUpdate, { to });
     } catch (err) {
-      if (current !== running) return;
-      render(status, current.signal.aborted ? summary(last, dry, 'Stopped: ') : [last && summary(last, dry), h('p', { class: 'note bad', role: 'alert' }, errorMessage(err))]);
+      if (current === running) render(status, h('p', { class: 'note bad', role: 'alert' }, errorMessage(err)));
     }
-    lock(false);
-    if (last?.removed) dispatchEvent(new Event('messages-changed'));
   }
 
-  dialog(message ? 'Redrive message' : 'Redrive dead letters', (close) => h('div', { class: 'stack' }, status, hints,
-    h('p', null, 'Each message is produced again with a new timestamp and without the error headers. Every consumer of the destination receives it, including those that have already processed it.'),
-    field('Target topic', target),
-    message ? null : [
-      field('Filter', filter, 'Uses the same syntax as the message search.'), field('Rate limit (messages/s)', rate),
-      c.may('topic:delete') && h('label', { class: 'check' }, remove, 'Delete the messages from this topic after all are sent'),
-    ],
-    h('div', { class: 'buttons' }, button('Close', close), preview, send),
-  )).addEventListener('close', cancel); // Also fires for Escape, so a redrive never continues unseen.
-  run(true);
+  async function start() {
+    if (!rate.reportValidity()) return;
+    /** @type {Job} */
+    const job = await c.send('POST', `${path}/redrive${query({ ...scope(), job: jobId })}`, {
+      to: target.value.trim(), only: Object.keys(shown), total: Object.values(shown).reduce((a, b) => a + b, 0),
+      rate: Number(rate.value), remove: remove.checked,
+    });
+    const onChange = (/** @type {Job} */ now) => now.removed && dispatchEvent(new Event('messages-changed'));
+    render(content, jobPanel(c, job, { onChange }).element, h('div', { class: 'buttons' }, button('Close', closeDialog)));
+    content.dispatchEvent(new Event('submitted', { bubbles: true }));
+  }
+
+  dialog(message ? 'Redrive message' : 'Redrive dead letters', (close) => {
+    closeDialog = close;
+    render(content, status, hints,
+      h('p', null, 'Each message is produced once, with a new timestamp and without the error headers. Every consumer ',
+        'of the destination receives it, including those that have already processed the original.'),
+      field('Target topic', target),
+      message ? null : [
+        field('Filter', filter, 'Uses the same syntax as the message search.'), field('Rate limit (messages/s)', rate),
+        c.may('topic:delete')
+          && h('label', { class: 'check' }, remove, 'Delete the messages from this topic after all are sent'),
+      ],
+      h('div', { class: 'buttons' }, button('Close', close), preview, send));
+    return content;
+  }).addEventListener('close', cancel);
+  dryRun();
 }

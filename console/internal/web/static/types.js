@@ -143,8 +143,26 @@
 /** @typedef {{records?: Message[], progress: Progress, done?: boolean}} SearchUpdate */
 /** @typedef {{to: Record<string, number>, unknown: number, skipped?: Record<string, number>, removed?: boolean, progress: Progress, done?: boolean}} RedriveUpdate */
 /**
- * @typedef {{records: number, tombstones?: number, first?: Message[] | null, ignored?: string[]}} ImportResult
+ * @typedef {{records: number, tombstones?: number, first?: Message[] | null, ignored?: string[],
+ *   notStored?: string}} ImportResult
  * Only a dry run has more than `records`.
+ */
+/**
+ * @typedef {object} Job An import or a redrive.
+ * @property {string} id
+ * @property {'import' | 'redrive'} kind
+ * @property {string} topic
+ * @property {number} started
+ * @property {'waiting' | 'running' | 'stopped' | 'interrupted' | 'failed' | 'done'} state
+ * @property {string} [error]
+ * @property {string} query With `body` or the file, it forms the request that continues the job.
+ * @property {string} [body]
+ * @property {number} total 0 if it is unknown.
+ * @property {number} sent
+ * @property {Record<string, number>} to
+ * @property {Record<string, number>} [skipped]
+ * @property {boolean} [removed]
+ * @property {boolean} stored Whether the job can be continued.
  */
 
 // Consumer groups.

@@ -1,9 +1,11 @@
-package api
+package redrive
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,6 +14,8 @@ import (
 
 	"github.com/moldau/moldau/console/internal/deadletter"
 	"github.com/moldau/moldau/console/records"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/job"
 )
 
 // The reasons to skip a dead letter that depend on the cluster or on the request.
@@ -27,6 +31,8 @@ const (
 	skipTooLarge    deadletter.Reason = "the message exceeds the max.message.bytes of its destination"
 	skipUnwritable  deadletter.Reason = "you are not authorized to write to the original topic"
 	skipDuplicate   deadletter.Reason = "an earlier dead letter has the same message"
+	skipKeyless     deadletter.Reason = "the message has no key, and its destination is compacted"
+	skipSent        deadletter.Reason = "an earlier redrive has sent the message"
 )
 
 const (
@@ -36,14 +42,12 @@ const (
 	originReadersMax = 16
 )
 
-// letterRouter turns the dead letters of one redrive into the records to produce.
-type letterRouter struct {
-	*batcher
-	params   redriveParams
-	known    kadm.TopicDetails
-	internal internalTopics
-	origins  map[string]*records.Reader
-	seen     map[deadletter.ID]bool
+// router turns the dead letters of one redrive into the records to produce.
+type router struct {
+	*Redrive
+	limits  *job.Limits
+	origins map[string]*records.Reader
+	seen    map[deadletter.ID]bool
 }
 
 func kafkaRecord(rec *records.Record) *kgo.Record {
@@ -51,45 +55,67 @@ func kafkaRecord(rec *records.Record) *kgo.Record {
 }
 
 // route returns the record to produce for a dead letter, or the reason to skip it.
-func (r *letterRouter) route(rec *records.Record) (*kgo.Record, deadletter.Reason, error) {
+func (r *router) route(ctx context.Context, rec *records.Record) (*kgo.Record, deadletter.Reason, error) {
 	l := deadletter.Parse(kafkaRecord(rec))
-	to, why := l.Destination(r.params.To)
+	to, why := l.Destination(r.To)
 	switch {
 	case why != "":
 		return nil, why, nil
 	case !r.known.Has(to):
 		return nil, skipMissing, nil
-	case r.params.To == "" && r.internal.mayHave(to): // any producer can write the header that names the topic
+	case r.To == "" && r.mayBeInternal(to): // any producer can write the header that names the topic
 		return nil, skipInternal, nil
-	case to == r.PathValue("topic"):
+	case to == r.Reader.Topic:
 		return nil, skipLoop, nil
-	case r.params.To == "" && isDenied(r.known[to], kadm.OpWrite): // with a target, the first write fails
+	case r.To == "" && job.IsDenied(r.known[to], kadm.OpWrite): // with a target, the first write fails
 		return nil, skipUnwritable, nil
-	case l.Incomplete && to != l.Topic && len(r.masksOf(l.Topic)) > 0:
+	case l.Incomplete && to != l.Topic && r.IsMasked(l.Topic):
 		return nil, skipMasked, nil
 	}
 	if l.Incomplete {
-		if why, err := r.complete(l); why != "" || err != nil {
+		if why, err := r.complete(ctx, l); why != "" || err != nil {
 			return nil, why, err
 		}
 	}
-	if r.params.Only != nil && !slices.Contains(r.params.Only, to) {
+	if r.Only != nil && !slices.Contains(r.Only, to) {
 		return nil, skipUnconfirmed, nil
 	}
-	out := &kgo.Record{Topic: to, Key: l.Key, Value: l.Value, Headers: l.Headers}
-	if r.isTooLarge(out) {
+	out := &kgo.Record{Topic: to, Partition: job.AnyPartition, Key: l.Key, Value: l.Value, Headers: l.Headers}
+	if r.limits.IsTooLarge(ctx, out) {
 		return nil, skipTooLarge, nil
+	}
+	if r.limits.LacksKey(ctx, out) {
+		return nil, skipKeyless, nil
 	}
 	if r.isDuplicate(l) {
 		return nil, skipDuplicate, nil
 	}
 	if _, exists := r.known[to].Partitions[l.Partition]; exists && to == l.Topic { // the producer may have had another partitioner
-		out.Partition, out.Context = l.Partition, pinned(r.Context())
+		out.Partition = l.Partition
 	}
 	return out, "", nil
 }
 
-func (r *letterRouter) isDuplicate(l *deadletter.Letter) bool {
+// mayBeInternal also matches the usual names of Kafka Connect's and MirrorMaker's topics, which those
+// programs do not declare to the cluster.
+func (r *router) mayBeInternal(topic string) bool {
+	return r.IsInternal(topic) || admin.IsInternalTopic(topic) || strings.HasSuffix(topic, ".internal")
+}
+
+// noteSent makes the further letters of a sent record count as duplicates.
+func (r *router) noteSent(ctx context.Context, rec *records.Record) error {
+	l := deadletter.Parse(kafkaRecord(rec))
+	if l.Incomplete {
+		why, err := r.complete(ctx, l)
+		if why != "" || err != nil {
+			return err
+		}
+	}
+	r.isDuplicate(l)
+	return nil
+}
+
+func (r *router) isDuplicate(l *deadletter.Letter) bool {
 	id, ok := l.ID()
 	if !ok || r.seen[id] {
 		return ok
@@ -102,7 +128,7 @@ func (r *letterRouter) isDuplicate(l *deadletter.Letter) bool {
 }
 
 // complete reads the original record into a dead letter, with the caller's credentials.
-func (r *letterRouter) complete(l *deadletter.Letter) (deadletter.Reason, error) {
+func (r *router) complete(ctx context.Context, l *deadletter.Letter) (deadletter.Reason, error) {
 	if !r.known.Has(l.Topic) {
 		return skipMissing, nil
 	}
@@ -113,9 +139,9 @@ func (r *letterRouter) complete(l *deadletter.Letter) (deadletter.Reason, error)
 		if len(r.origins) >= originReadersMax {
 			clear(r.origins)
 		}
-		r.origins[l.Topic] = &records.Reader{Client: r.client, Topic: l.Topic, Committed: true}
+		r.origins[l.Topic] = &records.Reader{Client: r.Reader.Client, Topic: l.Topic, Committed: true}
 	}
-	rec, err := r.origins[l.Topic].At(r.Context(), r.api.Clock, l.Partition, l.Offset)
+	rec, err := r.origins[l.Topic].At(ctx, r.Clock, l.Partition, l.Offset)
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return skipDenied, nil
