@@ -112,7 +112,7 @@ func dismissJob(r *request) (any, error) {
 	}
 	stored, err := r.storedJob(key)
 	if stored != nil {
-		err = job.Dismiss(r.Context(), r.client, key.Topic, key.owner, key.ID)
+		err = job.Dismiss(r.Context(), r.client, r.api.Clock, key.Topic, key.owner, key.ID)
 	}
 	if err != nil && view.Stored {
 		return nil, err

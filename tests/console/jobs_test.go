@@ -147,7 +147,7 @@ func TestJobsSurviveTheirConsole(t *testing.T) {
 	rows := numbers(0, 300_000)
 	l.post("/topics/rows/import?job=i", csvOf(rows))
 	l.awaitJob(upload, job.Running, 0)
-	first.Kill()
+	l.must(first.Process.Kill())
 	other.awaitJob(redrive, job.Interrupted, 0)
 	other.awaitJob(upload, job.Interrupted, 0)
 	other.awaitAPI("/jobs", `"kind":"import"`)

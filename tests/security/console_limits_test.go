@@ -14,7 +14,9 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/job"
 	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/consoleapi"
 )
 
@@ -119,6 +121,20 @@ func TestConsoleLimitsAndPermissions(t *testing.T) {
 	if got != want {
 		t.Errorf("the topic has the keys %s, want %s", got, want)
 	}
+
+	for range 300 {
+		letter("letters", "small", "k", "v")
+	}
+	awaitJob := func(want job.State) {
+		wait.For(t, waitTimeout, func() error {
+			r, err := job.Load(t.Context(), root, "letters", "user jana", "slow")
+			return wait.Expect(r != nil && r.State == want, "the job is %+v: %v", r, err)
+		})
+	}
+	c.Expect("jana"+redrive+`&job=slow {"rate":1}`, "200", `"id":"slow"`)
+	awaitJob(job.Running)
+	check(admin.NewClient(root, waitTimeout).SetPassword(t.Context(), "jana", "another"))
+	awaitJob(job.Interrupted)
 
 	writer := asRoot(kgo.TransactionalID("lag"))
 	check(writer.BeginTransaction())

@@ -99,6 +99,7 @@ func (s *Session) hold() error {
 	if err == nil {
 		err = s.request(s.life, &kmsg.SyncGroupRequest{
 			Group: s.Lock, Generation: joined.Generation, MemberID: joined.MemberID, InstanceID: &s.holder,
+			ProtocolType: new(lockProtocol), Protocol: &s.holder,
 		})
 	}
 	for err == nil && s.Clock.Sleep(heartbeatInterval, s.life.Done()) {

@@ -14,6 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/timeout"
 )
 
 // State is the state of a job.
@@ -130,7 +133,7 @@ func Stop(ctx context.Context, client *kgo.Client, r *Record) error {
 }
 
 // Dismiss removes a job that is not running. Without the Delete permission, the group remains until it expires.
-func Dismiss(ctx context.Context, client *kgo.Client, topic, owner, id string) error {
+func Dismiss(ctx context.Context, client *kgo.Client, on clock.Clock, topic, owner, id string) error {
 	admin, group := kadm.NewClient(client), Group(topic, owner, id)
 	deleted, err := admin.DeleteGroup(ctx, group)
 	if cmp.Or(err, deleted.Err) == nil {
@@ -142,7 +145,14 @@ func Dismiss(ctx context.Context, client *kgo.Client, topic, owner, id string) e
 	}
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: topic, At: -1, LeaderEpoch: -1, Metadata: metadata})
-	return admin.CommitAllOffsets(ctx, group, offsets)
+	ctx, cancel := timeout.Context(ctx, on, lockTimeout)
+	defer cancel()
+	for { // the group of a short job is still in its first rebalance
+		err = admin.CommitAllOffsets(ctx, group, offsets)
+		if !errors.Is(err, kerr.UnknownMemberID) || !on.Sleep(heartbeatInterval, ctx.Done()) {
+			return err
+		}
+	}
 }
 
 // AccessError reports that a user may not store the progress of jobs.
