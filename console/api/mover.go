@@ -209,9 +209,10 @@ func (m *mover) stop(ctx context.Context, r *request) (stopped bool, err error) 
 	}
 }
 
-// Close interrupts the jobs. It also stops the reassignments that users have started, and returns an error for each that is
+// Close stops the reassignments that users have started, and returns an error for each that is
 // incomplete. It cancels those with a throttle, which would otherwise stay in the cluster. The cluster
 // completes the others. Call Close after the last request.
+// It also interrupts the jobs.
 func (a *API) Close() error {
 	defer a.jobs.interrupt()()
 	a.mover.mu.Lock()

@@ -122,11 +122,11 @@ func (r *request) partEncoder(part, subject string, unit timeunit.Unit) (Encode,
 	if err != nil {
 		return nil, badRequest("cannot load the " + part + " schema: " + err.Error())
 	}
-	return explained(part, encode), nil
+	return withRemedies(part, encode), nil
 }
 
-// explained returns an Encode function whose errors tell the user what to correct in the key or value.
-func explained(part string, encode Encode) Encode {
+// withRemedies returns an Encode function whose errors tell the user what to correct in the key or value.
+func withRemedies(part string, encode Encode) Encode {
 	return func(text []byte) ([]byte, error) {
 		if !json.Valid(text) {
 			reason := "the " + part + " must be valid JSON to be serialized with a schema"

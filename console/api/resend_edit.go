@@ -93,7 +93,7 @@ func (p editable) apply(e *edit) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot load the schema of the original %s: %w", p.name, err)
 		}
-		return explained(p.name, encode)([]byte(*e.Text))
+		return withRemedies(p.name, encode)([]byte(*e.Text))
 	}
 	data, ok := encodeAs(e.As, *e.Text)
 	if !ok {

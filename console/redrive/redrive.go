@@ -184,7 +184,9 @@ type pass struct {
 
 func (r *Redrive) newPass(limits *job.Limits, skipped map[string]int) *pass {
 	return &pass{
-		router:  router{Redrive: r, limits: limits, origins: map[string]*records.Reader{}, seen: map[deadletter.ID]bool{}},
+		router: router{
+			Redrive: r, limits: limits, origins: map[string]*records.Reader{}, seen: map[deadletter.ID]bool{},
+		},
 		memory:  memory{topic: r.known[r.Reader.Topic], epoch: r.Clock.Wall()},
 		skipped: skipped, handled: kadm.Offsets{},
 	}

@@ -83,7 +83,8 @@ func TestRedriveOfShareGroups(t *testing.T) {
 	l.post("/topics/dlq.true/redrive", `{"only":["jobs"],"remove":true}`, `"to":{"jobs":1}`, `has the same message":1`, `"removed":true`)
 	l.post("/topics/dlq.false/redrive", `{"to":"other"}`, "masked fields")
 	l.post("/topics/dlq.false/redrive", `{}`, `"to":{"jobs":1}`)
-	l.command("consume jobs -e -f %p/%o:%k=%v,%h;", "1/0:k=job,trace=1;1/1:k=job,trace=1;1/3:k=job,trace=1;") // 2 is a marker
+	// Offset 2 is the marker of a transaction.
+	l.command("consume jobs -e -f %p/%o:%k=%v,%h;", "1/0:k=job,trace=1;1/1:k=job,trace=1;1/3:k=job,trace=1;")
 	l.command("topic create tiny --config max.message.bytes=100", "")
 	l.write(l.plain, "other", trap)
 	l.post("/topics/other/redrive", `{"to":"tiny","remove":true}`, "exceeds the max.message.bytes", "nothing was deleted")

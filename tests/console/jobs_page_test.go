@@ -4,21 +4,15 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/job"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
-
-// pressSlowly clicks a button only if it is still in the page 100 ms after the mouse has gone down.
-func (b *tab) pressSlowly(text string) {
-	b.t.Helper()
-	b.until("find "+text, fmt.Sprintf(`!!(window.held = [...document.querySelectorAll('.job button')].find(
-		(e) => e.checkVisibility() && e.textContent === %q))`, text))
-	b.until("hold "+text, `(setTimeout(() => window.held.isConnected && window.held.click(), 100), true)`)
-}
 
 // giveFile chooses a CSV file in the first file input, with the values below count.
 func (b *tab) giveFile(count int) {
@@ -47,9 +41,9 @@ func TestJobsPage(t *testing.T) {
 	b.screenshot("job-dialog")
 	b.visit("jobs")
 	b.see("Running")
-	b.pressSlowly("Stop")
+	b.click("Stop")
 	b.see("Stopped")
-	b.pressSlowly("Continue")
+	b.click("Continue")
 	b.see("Running")
 
 	const rows = 200_000
@@ -59,7 +53,7 @@ func TestJobsPage(t *testing.T) {
 	b.see("200,000 messages will be imported")
 	b.press("Import")
 	b.until("the first rows", `document.querySelector('.job progress').value > 0`)
-	b.pressSlowly("Stop")
+	b.click("Stop")
 	b.see("Stopped")
 	b.visit("jobs")
 	b.see("Import of rows.csv into rows")
@@ -68,7 +62,7 @@ func TestJobsPage(t *testing.T) {
 	b.giveFile(rows)
 	b.see("200,000 of 200,000")
 	b.see("Done")
-	b.pressSlowly("Dismiss")
+	b.click("Dismiss")
 	b.until("one job less", `document.querySelectorAll('.job').length === 1`)
 	l.expectOnce("rows", kgo.ReadUncommitted(), numbers(0, rows))
 	b.checkNoErrors()
@@ -78,16 +72,70 @@ func TestJobsPage(t *testing.T) {
 func TestRedriveSuggestsNoUncertainTopic(t *testing.T) {
 	peer.Heavy(t)
 	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, `{"s":{"info":{"type":"sink","config":{"topics":"eu,us","errors.deadletterqueue.topic.name":"d"}}}}`)
+		fmt.Fprint(w, `{"s":{"info":{"type":"sink","config":
+			{"topics":"eu,us","errors.deadletterqueue.topic.name":"d"}}}}`)
 	}))
 	t.Cleanup(worker.Close)
 	brokers := startSmallNode(t)
-	l := newLedger(t, brokers, node.Service(t, "console", brokers, append(quickConsole(), "connect.url="+worker.URL)...))
+	properties := append(quickConsole(), "connect.url="+worker.URL)
+	l := newLedger(t, brokers, node.Service(t, "console", brokers, properties...))
 	l.create("eu", "us", "d")
 	l.write(l.plain, "d", "of us")
 	b := open(t, l.console)
 	b.visit("topics", "d")
 	b.press("Redrive dead letters")
 	b.see("can come from several topics")
-	b.until("no suggestion", `!document.body.innerText.includes('Use eu') && document.querySelector('dialog .main').disabled`)
+	b.until("no suggestion", `!document.body.innerText.includes('Use eu')`)
+	b.until("nothing to confirm", `document.querySelector('dialog .main').disabled`)
+}
+
+func TestJobsStartOnce(t *testing.T) {
+	peer.Heavy(t)
+	brokers := startSmallNode(t)
+	l := newLedger(t, brokers, node.Service(t, "console", brokers, quickConsole()...))
+	b := open(t, l.console)
+	has := func(path, text string) bool { return strings.Contains(l.get(path), text) }
+	hasThree := func(name string) bool { return has("/topics/"+name+"/records", `"found":3,`) }
+	createQueue := func(name string, letters int) {
+		l.create(name, name+".dlq")
+		l.letters(name+".dlq", name, numbers(0, letters))
+	}
+	showJob := func(name string, letters int, want job.State) {
+		createQueue(name, letters)
+		l.post("/topics/"+name+".dlq/redrive?job=j", `{"rate":1}`)
+		l.awaitJob("/topics/"+name+".dlq/jobs/j", want, 0)
+		b.visit("jobs")
+		b.see(name)
+	}
+	b.tryWrites([]writeCase{{
+		name: "import", routes: []string{"POST /topics/{topic}/import"}, submit: "Import", applied: hasThree,
+		open: func(b *tab, name string) {
+			l.create(name)
+			b.visit("topics", name)
+			b.press("Import messages")
+			b.giveFile(3)
+			b.see("3 messages will be imported")
+		},
+		interfere: func(name string) { l.command("topic alter --config cleanup.policy=compact --yes "+name, "") },
+		conflict:  "line 2 has no key",
+	}, {
+		name: "redrive", routes: []string{"POST /topics/{topic}/redrive"}, submit: "Redrive", applied: hasThree,
+		open: func(b *tab, name string) {
+			createQueue(name, 3)
+			b.visit("topics", name+".dlq")
+			b.press("Redrive dead letters")
+			b.see("3 would be sent")
+		},
+		interfere: func(name string) { l.command("topic redrive "+name+".dlq", "3 sent") },
+	}, {
+		name: "dismiss", routes: []string{"DELETE /topics/{topic}/jobs/{job}"}, submit: "Dismiss",
+		open:      func(_ *tab, name string) { showJob(name, 1, job.Done) },
+		applied:   func(name string) bool { return !has("/jobs", name) },
+		interfere: func(name string) { l.command("topic redrive "+name+".dlq", "0 sent") },
+	}, {
+		name: "stop", routes: []string{"POST /topics/{topic}/jobs/{job}/stop"}, submit: "Stop",
+		open:      func(_ *tab, name string) { showJob(name, 1000, job.Running) },
+		applied:   func(name string) bool { return has("/topics/"+name+".dlq/jobs/j", `"stopped"`) },
+		interfere: func(name string) { l.letters(name+".dlq", name, []string{"late"}) },
+	}})
 }

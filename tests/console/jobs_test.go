@@ -33,7 +33,8 @@ func (l *ledger) expectOnce(topic string, isolation kgo.IsolationLevel, want []s
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	ends := map[int32]int64{}
 	for partition := int32(0); ; partition++ {
-		end, err := client.ProduceSync(l.Context(), &kgo.Record{Topic: topic, Key: []byte("end"), Partition: partition}).First()
+		last := &kgo.Record{Topic: topic, Key: []byte("end"), Partition: partition}
+		end, err := client.ProduceSync(l.Context(), last).First()
 		if err != nil && partition > 0 {
 			break
 		}
@@ -65,7 +66,8 @@ func (l *ledger) letters(queue, origin string, values []string) {
 	for _, value := range values {
 		letter := &kgo.Record{Topic: queue, Value: []byte(value)}
 		for _, h := range [][2]string{{"topic", origin}, {"partition", "0"}, {"offset", value}} {
-			letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: "__connect.errors." + h[0], Value: []byte(h[1])})
+			header := kgo.RecordHeader{Key: "__connect.errors." + h[0], Value: []byte(h[1])}
+			letter.Headers = append(letter.Headers, header)
 		}
 		list = append(list, letter)
 	}
@@ -103,7 +105,7 @@ func TestRedriveRemembers(t *testing.T) {
 			t.Errorf("got %+v, want 200 sent", done)
 		}
 		l.command("topic redrive a.dlq", "1 sent to a\n200 skipped because an earlier redrive")
-		l.post("/topics/a.dlq/redrive", `{}`, `"to":{},"unknown":0,"skipped":{"an earlier redrive has sent the message":201}`)
+		l.post("/topics/a.dlq/redrive", `{}`, `"to":{},"unknown":0`, `an earlier redrive has sent the message":201`)
 		l.command("topic delete a.dlq", "")
 		l.create("a.dlq")
 		l.letters("a.dlq", "a", numbers(201, 210))

@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // State is the state of a job.
@@ -134,8 +135,8 @@ func Stop(ctx context.Context, client *kgo.Client, r *Record) error {
 
 // Dismiss removes a job that is not running. Without the Delete permission, the group remains until it expires.
 func Dismiss(ctx context.Context, client *kgo.Client, on clock.Clock, topic, owner, id string) error {
-	admin, group := kadm.NewClient(client), Group(topic, owner, id)
-	deleted, err := admin.DeleteGroup(ctx, group)
+	groups, group := kadm.NewClient(client), Group(topic, owner, id)
+	deleted, err := groups.DeleteGroup(ctx, group)
 	if cmp.Or(err, deleted.Err) == nil {
 		return nil
 	}
@@ -148,7 +149,7 @@ func Dismiss(ctx context.Context, client *kgo.Client, on clock.Clock, topic, own
 	ctx, cancel := timeout.Context(ctx, on, lockTimeout)
 	defer cancel()
 	for { // the group of a short job is still in its first rebalance
-		err = admin.CommitAllOffsets(ctx, group, offsets)
+		err = groups.CommitAllOffsets(ctx, group, offsets)
 		if !errors.Is(err, kerr.UnknownMemberID) || !on.Sleep(heartbeatInterval, ctx.Done()) {
 			return err
 		}
@@ -177,16 +178,16 @@ func CheckAccess(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail
 		&kmsg.EndTxnRequest{TransactionalID: lock, ProducerID: -1},
 	} {
 		err := send(ctx, client, probe)
-		_, isExplained := errors.AsType[interface {
-			error
-			Explained()
-		}](err) // a service has denied the request on the cluster's behalf
-		isDenied := errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.TransactionalIDAuthorizationFailed)
-		if isDenied || isExplained {
+		isExplained := errors.As(err, new(admin.ExplainedError)) // a service has denied the request itself
+		if isExplained || isAccessDenied(err) {
 			return &AccessError{topic.Topic}
 		}
 	}
 	return nil
+}
+
+func isAccessDenied(err error) bool {
+	return errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.TransactionalIDAuthorizationFailed)
 }
 
 // IsDenied reports whether the brokers have listed the user's operations on a topic without op.

@@ -26,6 +26,8 @@ const (
 	// batchBytesMax admits the largest record of any topic. See Limits.
 	batchBytesMax = 64 << 20
 	errorRunesMax = 500
+	// metadataAge is how long a running job can miss the new partitions of a topic.
+	metadataAge = 5 * time.Second
 )
 
 // The causes with which a caller cancels the context of Run.
@@ -124,7 +126,9 @@ func (s *Session) report(state State) {
 
 // open takes the lock, fences earlier runs, and then loads their progress.
 func (s *Session) open(ctx context.Context) error {
-	opts := []kgo.Opt{kgo.RecordPartitioner(partitioner{}), kgo.ProducerBatchMaxBytes(batchBytesMax)}
+	opts := []kgo.Opt{
+		kgo.RecordPartitioner(partitioner{}), kgo.ProducerBatchMaxBytes(batchBytesMax), kgo.MetadataMaxAge(metadataAge),
+	}
 	if s.Lock != "" {
 		// The client ends only a transaction that has records, so save sends EndTxn itself. Version 5 would
 		// change the epoch without the client's knowledge.
@@ -194,7 +198,8 @@ func ReadStable[T any](ctx context.Context, s *Session, group string) (notes map
 func (s *Session) retry(ctx context.Context, try func() error) error {
 	for pause := backoff; ; pause = min(2*pause, backoffMax) {
 		err := try()
-		isTemporary := kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions) || kgo.IsRetryableBrokerErr(err)
+		isBusy := errors.Is(err, kerr.ConcurrentTransactions)
+		isTemporary := isBusy || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)
 		if !isTemporary || !s.Clock.Sleep(pause, ctx.Done()) {
 			return err
 		}

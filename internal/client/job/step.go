@@ -34,6 +34,7 @@ func Send[T fmt.Stringer](ctx context.Context, s *Session, items []Item[T], acke
 			n = min(n, max(s.Rate/10, 1))
 		}
 		n = fitting(ctx, s.Limits, items[:n])
+		began := s.Clock.Mono()
 		err := cmp.Or(ctx.Err(), s.CheckTopic(ctx))
 		if err == nil {
 			err = step(s, items[:n], acked)
@@ -43,8 +44,9 @@ func Send[T fmt.Stringer](ctx context.Context, s *Session, items []Item[T], acke
 		}
 		s.report(Running)
 		items = items[n:]
-		if s.Rate > 0 && !s.Clock.Sleep(time.Duration(n)*time.Second/time.Duration(s.Rate), ctx.Done()) {
-			return ctx.Err()
+		if s.Rate > 0 {
+			due := began.Add(time.Duration(n) * time.Second / time.Duration(s.Rate))
+			s.Clock.Sleep(due.Sub(s.Clock.Mono()), ctx.Done())
 		}
 	}
 	return nil
@@ -104,7 +106,7 @@ func (s *Session) explain(err error) error {
 		return fmt.Errorf("the cluster has not completed a write in %s: check its health", stepTimeout)
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch):
 		return errors.New("another process has taken over, or a transaction has timed out: continue the job")
-	case errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
+	case isAccessDenied(err):
 		return &AccessError{s.Topic}
 	}
 	return err

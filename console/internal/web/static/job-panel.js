@@ -65,9 +65,11 @@ export function jobPanel(c, job, { title, file, onChange } = {}) {
     if (!title) watch();
   });
   const dismiss = asyncButton('Dismiss', () => c.send('DELETE', path));
+  const hint = h('p', { class: 'muted' }, 'The job continues if you close this dialog. You find it on the ',
+    h('a', { href: link(c.cluster, 'jobs') }, 'Jobs page'), '.');
   const element = h('section', { class: 'card job' },
-    h('div', { class: 'job-head' }, state, title, h('span', { class: 'job-actions' }, picker, resume, dismiss, stop)),
-    h('div', { class: 'progress' }, bar, counter), body, problem);
+    h('div', { class: 'job-head' }, state, title, h('span', { class: 'job-actions' }, picker, dismiss, resume, stop)),
+    h('div', { class: 'progress' }, bar, counter), body, hint, problem);
   let shown = '', timer = 0;
 
   /** @returns {Promise<File | undefined>} */
@@ -92,9 +94,8 @@ export function jobPanel(c, job, { title, file, onChange } = {}) {
     dismiss.hidden = c.readOnly || isActive(job) || !title;
     resume.hidden = c.readOnly || isActive(job) || job.state === 'done' || !job.stored;
     if (job.state === 'failed') file = undefined; // The user may have to correct it.
-    render(body, details(job), !title && isActive(job) && h('p', { class: 'muted' },
-      'The job continues if you close this dialog. You find it on the ',
-      h('a', { href: link(c.cluster, 'jobs') }, 'Jobs'), ' page.'));
+    hint.hidden = !!title || !isActive(job);
+    render(body, details(job));
     onChange?.(job);
   }
 

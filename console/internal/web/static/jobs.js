@@ -11,9 +11,9 @@ const pollMs = 1000;
 /** @param {Context} c @param {Job} job */
 function titleOf(c, job) {
   const params = new URLSearchParams(job.query);
+  const action = job.kind === 'import' ? `Import of ${params.get('name') ?? 'a file'} into ` : 'Redrive of ';
   return [
-    h('b', { class: 'wrap' }, job.kind === 'import' ? `Import of ${params.get('name') ?? 'a file'} into ` : 'Redrive of ',
-      h('a', { href: link(c.cluster, 'topics', job.topic) }, job.topic)),
+    h('b', { class: 'wrap' }, action, h('a', { href: link(c.cluster, 'topics', job.topic) }, job.topic)),
     params.get('q') && h('code', { class: 'wrap' }, params.get('q')),
     h('small', null, time(job.started)),
   ];
@@ -45,7 +45,7 @@ export function show(c) {
   };
   const { box } = poll(c, load, ({ isEmpty, omitted, problem }) => [
     problem && h('p', { class: 'note bad', role: 'alert' }, `The list may be incomplete: ${problem}`),
-    omitted > 0 && h('p', { class: 'note' }, `Not shown: ${count(omitted, 'older job')}. Dismiss some jobs to see them.`),
+    omitted > 0 && h('p', { class: 'note' }, `Dismiss some jobs to see ${count(omitted, 'older job')}.`),
     isEmpty && !problem && empty('No jobs. Start an import or a redrive on the Messages tab of a topic.'),
   ], pollMs);
   return [h('div', { class: 'page' }, h('h1', null, 'Jobs'), h('small', null, 'Your imports and redrives')), box, list];

@@ -177,7 +177,8 @@ function redrive(c, path, sinks, problem, message) {
       rate: Number(rate.value), remove: remove.checked,
     });
     const onChange = (/** @type {Job} */ now) => now.removed && dispatchEvent(new Event('messages-changed'));
-    render(content, jobPanel(c, job, { onChange }).element, h('div', { class: 'buttons' }, button('Close', closeDialog)));
+    const panel = jobPanel(c, job, { onChange });
+    render(content, panel.element, h('div', { class: 'buttons' }, button('Close', closeDialog)));
     content.dispatchEvent(new Event('submitted', { bubbles: true }));
   }
 
