@@ -105,7 +105,7 @@ func TestConsoleLimitsAndPermissions(t *testing.T) {
 	letter("letters", "small", "z", strings.Repeat("z", 10_000)) // it fits when it is compressed
 	c.Expect("root"+redrive+"&dry=1 {}", "200", `"to":{"large":1,"small":1},"unknown":1,"skipped":{"an earlier redrive`)
 	c.Expect("root"+redrive+" {}", "200", `"sent":2`)
-	c.Expect(`root POST /topics/large/records {"value":"`+randomText(1_500_000)+`"}`, "200", `"offset":1`)
+	c.Expect(`root POST /topics/large/records {"value":"`+randomText(1_500_000)+`"}`, "200", `"offset":2`)
 	line := func(key string, size int) string {
 		return fmt.Sprintf(`{"key":%q,"value":%q}`+"\n", key, randomText(size))
 	}
@@ -131,7 +131,7 @@ func TestConsoleLimitsAndPermissions(t *testing.T) {
 			return wait.Expect(r != nil && r.State == want, "the job is %+v: %v", r, err)
 		})
 	}
-	c.Expect("jana"+redrive+`&job=slow {"rate":1}`, "200", `"id":"slow"`)
+	c.Expect(`jana POST /topics/letters/redrive?from=offset&at=12&job=slow {"rate":1}`, "200", `"id":"slow"`)
 	awaitJob(job.Running)
 	check(admin.NewClient(root, waitTimeout).SetPassword(t.Context(), "jana", "another"))
 	awaitJob(job.Interrupted)
