@@ -3,7 +3,7 @@
 //
 // A job has no storage except the cluster, and no credentials except its user's. It stores its state as the
 // metadata of a group's offset, and commits that state in the same transaction as each step's records. The offset
-// itself is -1, so the group has no lag. All groups and transactional IDs of a topic's jobs start with Prefix.
+// itself is -1, which is no position. All groups and transactional IDs of a topic's jobs start with Prefix.
 //
 // A consumer with read_uncommitted also receives aborted records, so a job aborts only if it cannot know which
 // records were written. It stops between two steps, commits the records before a rejected one, and waits for the
