@@ -2,6 +2,8 @@ package console
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"sync"
 	"time"
 
@@ -58,7 +60,7 @@ func (s *schemas) decode(reader *service.Caller, data []byte) *records.Decoded {
 	}
 	codec, err := s.codec(reader, id)
 	if err != nil {
-		return &records.Decoded{Error: err.Error()}
+		return lookupFailure(err)
 	}
 	text, err := codec.ToJSON(payload)
 	if err != nil {
@@ -67,6 +69,15 @@ func (s *schemas) decode(reader *service.Caller, data []byte) *records.Decoded {
 	_, avro := codec.Schema().(*schema.AvroSchema)
 	_, protobuf := codec.Schema().(*schema.ProtobufSchema)
 	return &records.Decoded{JSON: text, Schema: "schema " + id.String(), Unions: avro, Protobuf: protobuf, HasJSONName: codec.HasJSONName}
+}
+
+// lookupFailure describes data whose schema the registry has not returned.
+func lookupFailure(err error) *records.Decoded {
+	if errors.Is(err, serde.ErrNoAnswer) {
+		return &records.Decoded{Error: "the Schema Registry does not respond", Unavailable: true}
+	}
+	rejected, ok := errors.AsType[*serde.Error](err)
+	return &records.Decoded{Error: err.Error(), Unavailable: !ok || rejected.Status != http.StatusNotFound}
 }
 
 func (s *schemas) codec(reader *service.Caller, id serde.ID) (*serde.Codec, error) {

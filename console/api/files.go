@@ -12,7 +12,8 @@ import (
 	"github.com/moldau/moldau/console/records"
 )
 
-// exportRecords sends the results of a search as a JSON lines or CSV file.
+// exportRecords sends the results of a search as a JSON lines or CSV file. For a live tail, it sends
+// the records between the positions in the parameters resume and position.
 func (a *API) exportRecords(r *request, out *lines) error {
 	reader, err := a.reader(r)
 	if err != nil {
@@ -23,7 +24,11 @@ func (a *API) exportRecords(r *request, out *lines) error {
 		return err
 	}
 	if q.Live {
-		return badRequest("cannot export a live tail: from must be newest, oldest, time or offset")
+		q.Live = false
+		q.Ranges, err = reader.Between(r.Context(), r.URL.Query().Get("resume"), r.URL.Query().Get("position"))
+	}
+	if err != nil {
+		return searchError(reader, err)
 	}
 	limit, _ := strconv.Atoi(r.URL.Query().Get("limit"))
 	if q.Limit = min(max(limit, 0), exportedMax); limit == 0 {
@@ -31,7 +36,11 @@ func (a *API) exportRecords(r *request, out *lines) error {
 			return badRequest(tooMany)
 		}
 	}
-	q.Newest = q.Newest && q.Limit <= foundMax // larger exports are in offset order
+	q.Newest = q.Newest && q.Limit <= foundMax // larger exports start with the oldest record
+	q.Merged = true
+	if r.URL.Query().Get("check") != "" {
+		return a.checkExport(r, reader, q, out)
+	}
 	form, name := r.URL.Query().Get("form"), strings.Map(fileRune, reader.Topic)
 	contentType, ending := "application/x-ndjson", "jsonl"
 	if form == "csv" {
@@ -50,10 +59,33 @@ func (a *API) exportRecords(r *request, out *lines) error {
 		defer out.limitWrites()()
 		return write(out.w, list, masks)
 	})
-	if err != nil || p.Found > exportedMax { // abort the connection, so that a partial file does not look complete
+	if err == nil && p.Found > exportedMax {
+		err = badRequest(tooMany)
+	}
+	if err != nil { // abort the connection, so that a partial file does not look complete
+		_ = out.object(map[string]string{"error": errorText(err)}) // for a client that keeps the partial file
 		panic(http.ErrAbortHandler)
 	}
 	return nil
+}
+
+// checkExport reports the errors that an export would have, because a browser does not show why a download has
+// failed. Only an export with a filter needs a scan for that.
+func (a *API) checkExport(r *request, reader *records.Reader, q records.Query, out *lines) error {
+	if q.Filter == nil && offsetCount(q.Ranges) <= exportedMax {
+		return out.object(searchUpdate{Done: true})
+	}
+	q.Merged = false
+	p, err := reader.Search(r.Context(), a.Clock, q, func(_ []*records.Record, p records.Progress) error {
+		return out.object(searchUpdate{Progress: p})
+	})
+	if err != nil {
+		return searchError(reader, err)
+	}
+	if p.Found > exportedMax {
+		return badRequest(tooMany)
+	}
+	return out.object(searchUpdate{Progress: p, Done: true})
 }
 
 var tooMany = fmt.Sprintf("an export is limited to %d messages: start at a timestamp or an offset, or specify a partition, a filter or a limit", exportedMax)

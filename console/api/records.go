@@ -37,7 +37,7 @@ func (a *API) reader(r *request) (*records.Reader, error) {
 
 // query parses the search parameters. The parameter from is newest, oldest, live, time or offset;
 // the last two take their value from at. The parameter q is a filter, partition is a partition
-// number, and until is a timestamp.
+// number, and until is a timestamp. A live tail continues at the position in resume.
 func (a *API) query(r *request, reader *records.Reader) (q records.Query, err error) {
 	params := r.URL.Query()
 	zone, err := r.zone()
@@ -78,23 +78,41 @@ func (a *API) query(r *request, reader *records.Reader) (q records.Query, err er
 			return q, badRequest(err.Error())
 		}
 	}
-	q.Ranges, err = reader.Bounds(r.Context(), int32(partition), fromTime, until, fromOffset)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return q, httpError{http.StatusNotFound, fmt.Sprintf("topic %q does not exist, or you are not authorized to describe it", reader.Topic)}
+	if q.Live && params.Get("resume") != "" {
+		q.Ranges, err = reader.Resume(r.Context(), params.Get("resume"))
+		return q, searchError(reader, err)
 	}
+	q.Ranges, err = reader.Bounds(r.Context(), int32(partition), fromTime, until, fromOffset)
 	if err == nil && len(q.Ranges) == 0 && partition >= 0 {
 		return q, httpError{http.StatusNotFound, fmt.Sprintf("topic %s has no partition %d", reader.Topic, partition)}
 	}
 	if err == nil && reader.Committed {
 		q.Withheld, err = reader.Stable(r.Context(), q.Ranges)
 	}
-	return q, err
+	return q, searchError(reader, err)
+}
+
+// searchError gives a status to the errors that a repeated search would have too.
+func searchError(reader *records.Reader, err error) error {
+	_, undecided := errors.AsType[records.UndecidedError](err)
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return httpError{http.StatusNotFound,
+			fmt.Sprintf("topic %q does not exist, or you are not authorized to describe it", reader.Topic)}
+	case errors.Is(err, records.ErrRecreated):
+		return httpError{http.StatusConflict, err.Error()}
+	case undecided, errors.Is(err, records.ErrPosition):
+		return badRequest(err.Error())
+	}
+	return err
 }
 
 type searchUpdate struct {
 	Records  []records.View   `json:"records,omitempty"`
 	Progress records.Progress `json:"progress"`
 	Done     bool             `json:"done,omitempty"`
+	// Ended is the error of a live tail that cannot resume.
+	Ended string `json:"ended,omitempty"`
 }
 
 // searchRecords streams the matching records as it finds them.
@@ -103,10 +121,12 @@ func (a *API) searchRecords(r *request, out *lines) error {
 	if err != nil {
 		return err
 	}
+	reader.Partial = true
 	q, err := a.query(r, reader)
 	if err != nil {
 		return err
 	}
+	q.Merged = true
 	limit, _ := strconv.Atoi(r.URL.Query().Get("limit"))
 	if q.Limit = min(max(limit, 1), foundMax); limit == 0 {
 		q.Limit = 100
@@ -125,6 +145,10 @@ func (a *API) searchRecords(r *request, out *lines) error {
 		}
 		return out.object(f)
 	})
+	err = searchError(reader, err)
+	if err != nil && q.Live && status(err) < http.StatusInternalServerError {
+		return out.object(searchUpdate{Progress: p, Ended: errorText(err)})
+	}
 	if err != nil {
 		return err
 	}

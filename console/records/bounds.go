@@ -3,56 +3,61 @@ package records
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"maps"
+	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// wholeTopic is the partition number under which kadm reports a topic-level error.
-const wholeTopic = -1
+// The timestamps of a ListOffsets request that select an end of a partition.
+const (
+	latest   = -1
+	earliest = -2
+)
+
+// unknown is the offset of a partition that is unavailable, or has no record at or after a timestamp.
+const unknown = -1
 
 // Bounds returns the offset range of each partition between two timestamps (0 for no limit), or
 // from an offset (-1 for no limit). Partition -1 selects all partitions. Bounds fails if a
-// partition is unavailable, because a search that omitted it would look complete.
-func (r *Reader) Bounds(ctx context.Context, partition int32, fromTime, toTime, fromOffset int64) (ranges []Range, err error) {
-	admin := kadm.NewClient(r.Client)
-	starts, err := admin.ListStartOffsets(ctx, r.Topic)
+// partition is unavailable, because a search that omitted it would look complete. A partial Reader
+// gives such a partition an empty range instead.
+func (r *Reader) Bounds(ctx context.Context, partition int32, fromTime, toTime, fromOffset int64) ([]Range, error) {
+	err := r.open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := admin.ListEndOffsets(ctx, r.Topic)
-	if err != nil {
-		return nil, err
-	}
-	if topic, ok := ends.Lookup(r.Topic, wholeTopic); ok {
-		return nil, topic.Err
-	}
-	from, to := starts, ends
-	if fromTime > 0 {
-		if from, err = admin.ListOffsetsAfterMilli(ctx, fromTime, r.Topic); err != nil {
-			return nil, err
+	var ranges []Range
+	for _, p := range r.partitions() {
+		if partition < 0 || p == partition {
+			ranges = append(ranges, Range{Partition: p})
 		}
+	}
+	list := func(timestamp int64, apply func(part *Range, offset int64)) {
+		if err == nil {
+			err = r.narrow(ctx, ranges, timestamp, false, apply)
+		}
+	}
+	list(earliest, func(part *Range, start int64) { part.From = max(start, fromOffset) })
+	list(latest, func(part *Range, end int64) { part.To = end })
+	if fromTime > 0 {
+		list(fromTime, func(part *Range, offset int64) {
+			if offset == unknown {
+				offset = part.To
+			}
+			part.From = max(part.From, offset)
+		})
 	}
 	if toTime > 0 {
-		if to, err = admin.ListOffsetsAfterMilli(ctx, toTime, r.Topic); err != nil {
-			return nil, err
-		}
+		list(toTime, func(part *Range, offset int64) {
+			if offset != unknown {
+				part.To = min(part.To, offset)
+			}
+		})
 	}
-	for _, end := range ends.Offsets().Sorted() {
-		if partition >= 0 && end.Partition != partition {
-			continue
-		}
-		var errs []error
-		at := func(listed kadm.ListedOffsets) int64 {
-			o, _ := listed.Lookup(r.Topic, end.Partition)
-			errs = append(errs, o.Err)
-			return o.Offset
-		}
-		ranges = append(ranges, Range{Partition: end.Partition, From: max(at(starts), at(from), fromOffset), To: min(at(to), at(ends))})
-		if err := cmp.Or(errs...); err != nil {
-			return nil, fmt.Errorf("partition %d is unavailable; select a different partition: %w", end.Partition, err)
-		}
+	if err != nil {
+		return nil, err
 	}
 	return ranges, nil
 }
@@ -60,17 +65,107 @@ func (r *Reader) Bounds(ctx context.Context, partition int32, fromTime, toTime, 
 // Stable ends each range at the last stable offset of its partition, where the oldest open
 // transaction starts. It returns the number of offsets that it removed.
 func (r *Reader) Stable(ctx context.Context, ranges []Range) (withheld int64, err error) {
-	stable, err := kadm.NewClient(r.Client).ListCommittedOffsets(ctx, r.Topic)
+	if len(r.partitions()) == 0 {
+		err = r.open(ctx)
+	}
 	if err != nil {
 		return 0, err
 	}
+	err = r.narrow(ctx, ranges, latest, true, func(part *Range, stable int64) {
+		withheld += max(part.To-max(part.From, stable), 0)
+		part.To = min(part.To, stable)
+	})
+	return withheld, err
+}
+
+// narrow calls apply for each range, with the offset of its partition at a timestamp.
+func (r *Reader) narrow(ctx context.Context, ranges []Range, at int64, committed bool, apply func(*Range, int64)) error {
+	available := slices.DeleteFunc(slices.Clone(ranges), func(part Range) bool { return part.To == unknown })
+	offsets := r.listOffsets(ctx, available, at, committed)
 	for i, part := range ranges {
-		end, ok := stable.Lookup(r.Topic, part.Partition)
-		if !ok || end.Err != nil {
-			return 0, fmt.Errorf("partition %d is unavailable; select a different partition: %w", part.Partition, cmp.Or[error](end.Err, kerr.UnknownTopicOrPartition))
+		got, asked := offsets[part.Partition]
+		switch {
+		case !asked:
+		case got.err == nil:
+			apply(&ranges[i], got.offset)
+		default:
+			err := r.omit(ctx, part.Partition, got.err)
+			if err != nil {
+				return err
+			}
+			ranges[i].From, ranges[i].To = unknown, unknown
 		}
-		withheld += max(part.To-max(part.From, end.Offset), 0)
-		ranges[i].To = min(part.To, end.Offset)
 	}
-	return withheld, nil
+	return nil
+}
+
+// listed is the result of ListOffsets for one partition.
+type listed struct {
+	offset int64
+	err    error
+}
+
+// listOffsets returns a result for the partition of each range. Unlike kadm, it does not ask for a partition
+// without a leader, whose retries would delay all others.
+func (r *Reader) listOffsets(ctx context.Context, ranges []Range, timestamp int64, committed bool) map[int32]listed {
+	out := map[int32]listed{}
+	topic := kmsg.NewListOffsetsRequestTopic()
+	topic.Topic = r.Topic
+	for _, part := range ranges {
+		out[part.Partition] = listed{unknown, kerr.LeaderNotAvailable}
+		leader, _, known := r.leader(part.Partition)
+		if known && leader >= 0 {
+			p := kmsg.NewListOffsetsRequestTopicPartition()
+			p.Partition, p.Timestamp = part.Partition, timestamp
+			topic.Partitions = append(topic.Partitions, p)
+		}
+	}
+	if len(topic.Partitions) == 0 {
+		return out
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = append(req.Topics, topic)
+	if committed {
+		req.IsolationLevel = 1
+	}
+	for _, shard := range r.Client.RequestSharded(ctx, req) {
+		if shard.Err != nil {
+			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
+				for _, p := range t.Partitions {
+					out[p.Partition] = listed{unknown, shard.Err}
+				}
+			}
+			continue
+		}
+		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				out[p.Partition] = listed{p.Offset, kerr.ErrorForCode(p.ErrorCode)}
+			}
+		}
+	}
+	return out
+}
+
+// partitions returns the partitions that open has found, in order.
+func (r *Reader) partitions() []int32 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Sorted(maps.Keys(r.leaders))
+}
+
+// omit records that a partition cannot be read. It returns an error if the search must not continue without it.
+func (r *Reader) omit(ctx context.Context, partition int32, cause error) error {
+	if ctx.Err() != nil || concernsTopic(cause) {
+		return cmp.Or(ctx.Err(), cause)
+	}
+	if !r.Partial {
+		return unreadError{partition, cause}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.unread == nil {
+		r.unread = map[int32]string{}
+	}
+	r.unread[partition] = causeOf(cause)
+	return nil
 }

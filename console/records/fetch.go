@@ -40,8 +40,11 @@ type Reader struct {
 	// consumer, a partition then ends at its last stable offset. Without Committed, such records
 	// are marked in Record.Transaction.
 	Committed bool
-	Formats   Formats
-	Decoder   Decoder
+	// Partial lets a search continue without the partitions that it cannot read, and without the records for which
+	// its filter cannot be evaluated. Its Progress names them. Otherwise such a search fails.
+	Partial bool
+	Formats Formats
+	Decoder Decoder
 	// RateMax limits the bytes per second that a search reads. With 0, only the brokers' latency
 	// limits a search.
 	RateMax int64
@@ -56,26 +59,36 @@ type Reader struct {
 	mu       sync.Mutex
 	id       kadm.TopicID
 	leaders  map[int32]int32
+	unread   map[int32]string   // the causes, by partition
 	outcomes map[writer]outcome // of transactions above the last stable offset
 }
 
 // open looks up the leaders of the partitions.
 func (r *Reader) open(ctx context.Context) error {
-	meta, err := kadm.NewClient(r.Client).Metadata(ctx, r.Topic)
+	req, wanted := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
+	wanted.Topic = &r.Topic
+	req.Topics = append(req.Topics, wanted)
+	meta, err := req.RequestWith(ctx, r.Client) // kadm would return the leaders from the client's cache
 	if err != nil {
 		return err
 	}
-	topic := meta.Topics[r.Topic]
-	if topic.Err != nil {
-		return topic.Err
+	if len(meta.Topics) == 0 {
+		return kerr.UnknownTopicOrPartition
+	}
+	topic := meta.Topics[0]
+	if topic.ErrorCode != 0 {
+		return kerr.ErrorForCode(topic.ErrorCode)
 	}
 	leaders := map[int32]int32{}
-	for _, p := range topic.Partitions.Sorted() {
+	for _, p := range topic.Partitions {
 		leaders[p.Partition] = p.Leader
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.id, r.leaders = topic.ID, leaders
+	if r.id != (kadm.TopicID{}) && r.id != topic.TopicID {
+		return ErrRecreated
+	}
+	r.id, r.leaders = topic.TopicID, leaders
 	return nil
 }
 
@@ -93,6 +106,10 @@ type fetched struct {
 	next    int64 // offset of the next fetch; the requested offset if the response was empty
 	bytes   int   // size on the wire
 	memory  int   // of the response and its records
+
+	// Only a search sets these fields.
+	scanned   scanned
+	undecided []undecided
 }
 
 // fetchUpTo reads records starting at an offset, with a limit on the size of the response. It finds the leader of
@@ -112,7 +129,8 @@ func (r *Reader) fetchUpTo(ctx context.Context, at source, offset, bytes int64) 
 		} else {
 			err = kerr.LeaderNotAvailable
 		}
-		if err == nil || ctx.Err() != nil || !kerr.IsRetriable(err) || try == fetchTries {
+		retriable := err != nil && (kerr.IsRetriable(err) || isDisconnect(err))
+		if !retriable || ctx.Err() != nil || try == fetchTries {
 			return out, err
 		}
 		r.Pause(try)

@@ -16,7 +16,7 @@ import (
 )
 
 // Filter reports whether a record matches. A search may call it more than once for a record, and for
-// records outside the search. The record is valid only during the call.
+// records outside the search. The record is valid only during the call. See also Match.
 type Filter func(r *Record) bool
 
 // filterBytesMax is the maximum length of a filter expression.
@@ -30,6 +30,7 @@ const filterBytesMax = 4096
 //	key startswith "cz-" or header.source = web
 //	value.items.0.sku matches "^tea-[0-9]+$"
 //	time > "2026-12-24 18:00" and not partition = 3
+//	try(value."Order total" > 5)
 //
 // An empty expression matches all records and returns a nil Filter.
 // Timestamps without an offset are read in the given zone.
@@ -77,6 +78,8 @@ func anywhere(text string) Filter {
 				return true
 			}
 		}
+		r.doubt = cmp.Or(doubtAboutText(r.Value, r.ValueDecoded(), r.formats.Value),
+			doubtAboutText(r.Key, r.KeyDecoded(), r.formats.Key))
 		return false
 	}
 }
@@ -136,19 +139,13 @@ func (p *parser) split() error {
 		case unicode.IsSpace(c):
 			i++
 		case c == '"' || c == '\'':
-			var b strings.Builder
-			j := i + 1
-			for ; j < len(runes) && runes[j] != c; j++ {
-				if runes[j] == '\\' && j+1 < len(runes) && (runes[j+1] == c || runes[j+1] == '\\') {
-					j++
-				}
-				b.WriteRune(runes[j])
+			text, end, err := readQuoted(runes, i)
+			if err != nil {
+				return err
 			}
-			if j >= len(runes) {
-				return fmt.Errorf("unterminated quote at character %d", i+1)
-			}
-			p.tokens = append(p.tokens, token{b.String(), true, i + 1})
-			i = j + 1
+			p.operators = p.operators || p.followsTry(len(p.tokens))
+			p.tokens = append(p.tokens, token{text, true, i + 1})
+			i = end
 		case strings.ContainsRune("()", c):
 			p.tokens = append(p.tokens, token{string(c), false, i + 1})
 			i++
@@ -164,10 +161,7 @@ func (p *parser) split() error {
 			p.tokens = append(p.tokens, token{string(runes[i:j]), false, i + 1})
 			i = j
 		default:
-			j := i
-			for j < len(runes) && !endsWord(runes[j]) && !isConnective(runes[j:]) {
-				j++
-			}
+			j := i + wordEnd(runes[i:])
 			word := string(runes[i:j])
 			p.operators = p.operators || len(p.tokens) > 0 && isWordOperator(word) && isField(p.tokens[len(p.tokens)-1].text)
 			p.tokens = append(p.tokens, token{word, false, i + 1})
@@ -175,6 +169,11 @@ func (p *parser) split() error {
 		}
 	}
 	return nil
+}
+
+// followsTry reports whether the tokens before an index end with "try(".
+func (p *parser) followsTry(i int) bool {
+	return i >= 2 && p.tokens[i-1].text == "(" && strings.EqualFold(p.tokens[i-2].text, "try")
 }
 
 func endsWord(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune("()=!<>~\"", c) }
@@ -258,8 +257,7 @@ func (p *parser) parseOr() (Filter, error) {
 	for err == nil && p.word("or") {
 		var g Filter
 		g, err = p.parseAnd()
-		one := f
-		f = func(r *Record) bool { return one(r) || g(r) }
+		f = or(f, g)
 	}
 	return f, err
 }
@@ -269,8 +267,7 @@ func (p *parser) parseAnd() (Filter, error) {
 	for err == nil && p.word("and") {
 		var g Filter
 		g, err = p.parseTerm()
-		one := f
-		f = func(r *Record) bool { return one(r) && g(r) }
+		f = and(f, g)
 	}
 	return f, err
 }
@@ -278,7 +275,15 @@ func (p *parser) parseAnd() (Filter, error) {
 func (p *parser) parseTerm() (Filter, error) {
 	if p.word("not") {
 		f, err := p.parseTerm()
-		return func(r *Record) bool { return !f(r) }, err
+		return not(f), err
+	}
+	if p.word("try") {
+		f, err := p.parseTerm()
+		return try(f), err
+	}
+	if p.at < len(p.tokens) && p.tokens[p.at].quoted && p.followsTry(p.at) {
+		p.at++
+		return anywhere(p.tokens[p.at-1].text), nil
 	}
 	if p.word("(") {
 		f, err := p.parseOr()
@@ -313,21 +318,25 @@ func (p *parser) parseTerm() (Filter, error) {
 		}
 		return compare(get, op, want, p.zone)
 	}
-	return nil, p.unexpected("=, !=, >, <, contains, startswith, matches or exists")
+	return nil, p.unexpected(`=, !=, >, <, contains, startswith, matches or exists; ` +
+		`quote a name with spaces, as in value."Order total"`)
 }
 
 // field is the content of a field of a record.
 type field struct {
 	text []byte // as displayed; a field inside a value has its JSON form
 	raw  []byte // the bytes of a whole key, value or header
+	// isNumber is set for a number that is not a string, and so has no order with any text.
+	isNumber bool
+	of       *Record
 }
 
 // fieldOf returns a whole key, value or header as a field.
-func fieldOf(data []byte, d *Decoded, f Format) field {
+func fieldOf(r *Record, data []byte, d *Decoded, f Format) field {
 	if shown := f.display(data, d); shown.Type != "" {
-		return field{[]byte(shown.Text), data}
+		return field{text: []byte(shown.Text), raw: data, of: r}
 	}
-	return field{data, data}
+	return field{text: data, raw: data, of: r}
 }
 
 // getter reports whether a record has a field that match accepts. A header can occur several times.
@@ -345,19 +354,16 @@ func (get getter) whereText(match func([]byte) bool) Filter {
 }
 
 func parseField(word string) (getter, error) {
-	word = strings.NewReplacer("[", ".", "]", "").Replace(word)
-	root, rest, deeper := strings.Cut(word, ".")
-	path := strings.Split(rest, ".")
+	steps := splitField(word)
+	root, path, deeper := steps[0], steps[1:], len(steps) > 1
+	rest := strings.Join(path, ".")
 	number := func(get func(*Record) int64) (getter, error) {
 		if deeper {
 			return nil, fmt.Errorf("%s is a number and has no fields", root)
 		}
 		return func(r *Record, match func(field) bool) bool {
-			return match(field{text: strconv.AppendInt(nil, get(r), 10)})
+			return match(field{text: strconv.AppendInt(nil, get(r), 10), isNumber: true, of: r})
 		}, nil
-	}
-	if !deeper {
-		path = nil
 	}
 	part := func(whole func(*Record) ([]byte, *Decoded, Format)) getter {
 		return func(r *Record, match func(field) bool) bool {
@@ -366,13 +372,16 @@ func parseField(word string) (getter, error) {
 				return false
 			}
 			if !deeper && (d.Schema == "" || format != "") {
-				return raw != nil && match(fieldOf(raw, d, format))
+				r.doubt = doubtAboutText(raw, d, format)
+				return raw != nil && match(fieldOf(r, raw, d, format))
 			}
 			from, to, ok := lookup(d, path)
 			if !ok {
+				r.doubt = doubtAboutFields(raw, d, format)
 				return false
 			}
-			f := field{text: d.JSON[from:to]}
+			f := field{text: d.JSON[from:to], of: r}
+			f.isNumber = f.text[0] == '-' || unicode.IsDigit(rune(f.text[0]))
 			if f.text[0] == '"' {
 				f.text, ok = (&scanner{text: f.text}).string()
 			}
@@ -401,7 +410,7 @@ func parseField(word string) (getter, error) {
 	}
 	return func(r *Record, match func(field) bool) bool {
 		for _, h := range r.Headers {
-			if strings.EqualFold(h.Key, rest) && match(fieldOf(h.Value, nil, "")) {
+			if strings.EqualFold(h.Key, rest) && match(fieldOf(r, h.Value, nil, "")) {
 				return true
 			}
 		}
@@ -431,8 +440,14 @@ func compare(get getter, op string, want token, zone *time.Location) (Filter, er
 		return get.whereText(func(got []byte) bool { return has(got, part) }), nil
 	case "!=": // no occurrence of the field is equal
 		equal, err := compare(get, "=", want, zone)
-		return func(r *Record) bool { return !equal(r) }, err
+		return not(equal), err
 	}
+	_, isPlain := numberOf(text)
+	formatted := !isPlain && isFormatted([]byte(text))
+	if formatted && op != "=" && !want.quoted {
+		return nil, errNotANumber(want)
+	}
+	noOrder := "the field is a number, but " + errNotANumber(want).Error()
 	orderOf := textOrder(text, zone)
 	var exact []string
 	equality := op == "="
@@ -443,12 +458,19 @@ func compare(get getter, op string, want token, zone *time.Location) (Filter, er
 		if f.raw != nil && isOneOf(f.raw, exact) {
 			return true
 		}
+		if f.isNumber && !isPlain && (formatted || !equality) {
+			f.of.doubt = noOrder
+			return false
+		}
 		if isNumber {
 			if n, ok := numberOf(string(f.text)); ok && n == number {
 				return ordered(op, compareExactly(string(f.text), text))
 			} else if ok {
 				return ordered(op, cmp.Compare(n, number))
 			} else if !equality {
+				if isFormatted(f.text) {
+					f.of.doubt = fmt.Sprintf("the field is the text %q, which is not a plain number", f.text)
+				}
 				return false // text and numbers have no order
 			}
 		}

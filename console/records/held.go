@@ -40,8 +40,7 @@ func (s *search) reportHeld(ctx context.Context, held []*Record) {
 		}
 		whole, err := s.At(ctx, s.clock, r.Partition, r.Offset)
 		if err != nil {
-			s.fail(err)
-			return
+			s.giveUp(ctx, r.Partition, err)
 		}
 		if whole != nil {
 			s.found([]*Record{whole})

@@ -73,6 +73,14 @@ func instant(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3
 func (get getter) orInnerKey() getter {
 	return func(r *Record, match func(field) bool) bool {
 		w := r.KeyDecoded().window
-		return w != nil && get(w.inner, match) || get(r, match)
+		if w == nil {
+			return get(r, match)
+		}
+		w.inner.doubt = ""
+		if get(w.inner, match) || get(r, match) {
+			return true
+		}
+		r.doubt = cmp.Or(r.doubt, w.inner.doubt)
+		return false
 	}
 }

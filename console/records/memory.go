@@ -50,15 +50,16 @@ func (r *room) cover(bytes int) error {
 	return nil
 }
 
-// fetchCharged waits until the budget has room, and then fetches. The records stay charged to the account, which
-// must be empty before the call. If they need more than the budget has, it waits for that and fetches again.
-func (s *search) fetchCharged(ctx context.Context, part Range, at int64, account *budget.Account) (fetched, error) {
+// fetchCharged waits until the budget has room, and then fetches from the start of a range. The records stay
+// charged to the account, which must be empty before the call.
+// If they need more than the budget has, it waits for that and fetches again.
+func (s *search) fetchCharged(ctx context.Context, part Range, limit int, account *budget.Account) (fetched, error) {
 	s.mu.Lock()
 	bytesMax, memory := s.last.next(s.Memory)
 	s.mu.Unlock()
 	for {
 		room := &room{claimed: memory, account: account}
-		got, err := s.fetchWithin(ctx, part, at, bytesMax, room)
+		got, err := s.fetchWithin(ctx, part, part.From, min(bytesMax, limit), room)
 		if errors.Is(err, errNoRoom) {
 			memory = max(room.lacking, 2*memory) // the response may have further batches
 			continue

@@ -60,7 +60,7 @@ func TestOwnWorkIsNoSlowBroker(t *testing.T) {
 	for range readersMax {
 		readers.Go(func() {
 			for ctx.Err() == nil {
-				s.read(ctx, Range{To: 1}, s.found)
+				s.read(ctx, Range{To: 1}, s.foundIn)
 			}
 		})
 	}

@@ -20,7 +20,8 @@ type Record struct {
 	// Transaction is Aborted or Open, or empty if the record is committed or not transactional.
 	Transaction string
 
-	dropped    bool // only the position and the timestamp are set; see hold
+	dropped    bool   // only the position and the timestamp are set; see hold
+	doubt      string // see doubt.go
 	decoder    Decoder
 	formats    Formats
 	key, value *Decoded
@@ -32,6 +33,8 @@ type Decoded struct {
 	JSON   []byte // nil if the data has no JSON form
 	Schema string // display name of the writer's schema
 	Error  string // why decoding with that schema failed
+	// Unavailable is set if the Error says nothing about the data, because the registry did not return the schema.
+	Unavailable bool
 	// Unions is set for Avro, whose JSON encoding wraps the value of a union in an object: {"int":
 	// 5}.
 	Unions bool

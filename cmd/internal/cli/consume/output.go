@@ -53,8 +53,9 @@ func (o *output) print(w io.Writer, r *kgo.Record) error {
 		o.hintsSchema = false
 		fmt.Fprintf(o.app.Err, "moldau: the values of topic %s seem to have a schema: add --schema to decode them\n", r.Topic)
 	}
-	if o.filter != nil && !o.filter(&records.Record{Key: r.Key, Value: r.Value, Headers: r.Headers, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli()}) {
-		return errFiltered
+	err := o.checkFilter(r)
+	if err != nil {
+		return err
 	}
 	switch {
 	case o.app.JSON() && len(o.decoders) > 0:
@@ -76,6 +77,28 @@ func (o *output) print(w io.Writer, r *kgo.Record) error {
 	}
 	_, err := w.Write(o.line)
 	return err
+}
+
+// checkFilter returns errFiltered if a record does not match, and another error if that is unknown.
+func (o *output) checkFilter(r *kgo.Record) error {
+	if o.filter == nil {
+		return nil
+	}
+	matches, doubt := o.filter.Match(&records.Record{
+		Key: r.Key, Value: r.Value, Headers: r.Headers,
+		Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(),
+	})
+	switch {
+	case matches:
+		return nil
+	case doubt == "":
+		return errFiltered
+	case hasSchemaID(r):
+		doubt += "; add --schema to decode it"
+	}
+	return records.UndecidedError{
+		Doubt: fmt.Sprintf("topic %s, partition %d, offset %d: %s", r.Topic, r.Partition, r.Offset, doubt),
+	}
 }
 
 // hasSchemaID reports whether a value starts like one that a Schema Registry serializer has written.
