@@ -69,9 +69,8 @@ func (t *tail) refresh(ctx context.Context, due bool) bool {
 		}
 		return false
 	}
-	partitions := t.partitions()
-	if t.q.NewPartitions && len(partitions) > len(t.read) {
-		for _, partition := range partitions[len(t.read):] {
+	for _, partition := range t.partitions() {
+		if t.q.NewPartitions && (len(t.read) == 0 || partition > t.read[len(t.read)-1].Partition) {
 			t.read = append(t.read, Range{Partition: partition})
 		}
 	}

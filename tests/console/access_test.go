@@ -65,6 +65,7 @@ func TestUsersAndPermissions(t *testing.T) {
 	b.until("no change", `!/Produce message|Import|Delete|Add partitions|Change/.test(document.body.innerText)`)
 	b.visit("topics", "invoices")
 	b.see("In-sync replicas")
+	b.press("Topic actions")
 	b.offers(".topic-actions button", "Produce message", "Import messages")
 	b.until("no denial", `!document.body.innerText.includes('denied')`)
 	b.review("limited-topic")

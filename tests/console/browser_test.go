@@ -33,6 +33,14 @@ const trap = `<img src=x onerror="document.title='trapped'"><script>document.tit
 // lengthy is a long name of the kind that Kafka Streams generates.
 var lengthy = "shop-checkout-service" + strings.Repeat("-KSTREAM-AGGREGATE-STATE-STORE", 5) + "-changelog"
 
+// unfold is a function that opens the topic's menu or the search's options if they hide an element.
+const unfold = `(e) => {
+	if (!e || e.checkVisibility()) return false;
+	if (e.closest('#topic-menu')) document.querySelector('[popovertarget=topic-menu]').click();
+	if (e.closest('.folded')) document.querySelector('.fold[aria-expanded=false]')?.click();
+	return false;
+}`
+
 // tab is a browser tab that records uncaught exceptions.
 type tab struct {
 	t    *testing.T
@@ -138,9 +146,10 @@ func (b *tab) press(text string) {
 	b.until("press "+text, fmt.Sprintf(`(() => {
 		const within = document.querySelector('dialog[open]') ?? document;
 		const found = [...within.querySelectorAll('button, a, tr')].find((e) => e.checkVisibility() && !e.disabled && e.textContent.trim().startsWith(%q));
+		if (!found) (%s)([...within.querySelectorAll('button')].find((e) => e.textContent.startsWith(%[1]q)));
 		found?.click();
 		return !!found;
-	})()`, text))
+	})()`, text, unfold))
 }
 
 // dialogClosed waits until no dialog is open.
@@ -156,12 +165,12 @@ func (b *tab) fill(label, text string) {
 	b.until("fill "+label, fmt.Sprintf(`(() => {
 		const within = document.querySelector('dialog[open]') ?? document;
 		const field = [...within.querySelectorAll('input, textarea, select')].find((e) => e.checkVisibility() && (e.closest('label')?.textContent.startsWith(%q) || [e.ariaLabel, e.dataset.property].includes(%q)));
-		if (!field) return false;
-		field.value = %q;
+		if (!field) return (%[4]s)([...within.querySelectorAll('.folded select')].find((e) => e.parentNode.textContent.startsWith(%[1]q)));
+		field.value = %[3]q;
 		field.dispatchEvent(new Event('input', {bubbles: true}));
 		field.dispatchEvent(new Event('change', {bubbles: true}));
 		return true;
-	})()`, label, label, text))
+	})()`, label, label, text, unfold))
 }
 
 // setRetention sets a topic's retention to one hour, and checks that the dialog shows the old and

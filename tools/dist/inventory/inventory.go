@@ -22,6 +22,7 @@ import (
 // webLicenses are the files in which tools/js/bundle lists the npm packages that the console embeds.
 var webLicenses = [...]string{
 	"console/internal/web/static/third-party/codemirror.LICENSE.txt",
+	"console/internal/web/static/third-party/lucide.LICENSE.txt",
 	"console/internal/web/static/third-party/marked.LICENSE.txt",
 	"console/internal/web/static/third-party/uplot.LICENSE.txt",
 }

@@ -75,7 +75,7 @@ func (o *output) print(w io.Writer, r *kgo.Record) error {
 	for _, part := range o.format {
 		o.line = part(o.line, r)
 	}
-	_, err := w.Write(o.line)
+	_, err = w.Write(o.line)
 	return err
 }
 

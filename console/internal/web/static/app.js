@@ -6,6 +6,7 @@
 import { apiRoot, base, clusterPath, currentAddress, link, setClusters } from './address.js';
 import { anonymous, ApiError, request } from './api.js';
 import { asyncButton, h, render, svg } from './dom.js';
+import { icon } from './icons.js';
 import { errorView, navigate, updateQuery } from './page.js';
 import { loadPermissions, probe } from './permissions.js';
 import { globalSearch } from './search.js';
@@ -13,9 +14,8 @@ import { preferZone, selectZone, zone, zoneChoices, zoneOf } from './zone.js';
 
 /**
  * The pages, keyed by path segment. On small screens, those with `overflow` move into the More menu.
- * A page with `separated` starts a group in the navigation.
  * The navigation omits a page if the user lacks a permission in `needs`, unless the user may read its `probe`.
- * @type {Record<string, {name: string, overflow?: boolean, separated?: boolean, needs?: string[], probe?: string, load: () => Promise<{show: (c: Context) => Child}>}>}
+ * @type {Record<string, {name: string, overflow?: boolean, needs?: string[], probe?: string, load: () => Promise<{show: (c: Context) => Child}>}>}
  */
 const pages = {
   overview: { name: 'Overview', needs: ['cluster:describe'], load: () => import('./overview.js') },
@@ -27,17 +27,35 @@ const pages = {
   connectors: { name: 'Connectors', needs: ['connectors:read'], probe: '/connect/connectors', load: () => import('./connectors.js') },
   sql: { name: 'SQL', overflow: true, load: () => import('./sql.js') },
   mirrors: { name: 'Mirrors', overflow: true, needs: ['mirrors:read'], load: () => import('./mirrors.js') },
-  nodes: { name: 'Brokers', overflow: true, separated: true, needs: ['cluster:describe'], load: () => import('./nodes.js') },
+  nodes: { name: 'Brokers', overflow: true, needs: ['cluster:describe'], load: () => import('./nodes.js') },
   services: { name: 'Services', overflow: true, needs: ['cluster:describe'], load: () => import('./services.js') },
   requests: { name: 'Requests', overflow: true, needs: ['cluster:describe'], load: () => import('./requests.js') },
   profiles: { name: 'Profiles', overflow: true, needs: ['cluster:describe'], load: () => import('./profiles.js') },
-  balance: { name: 'Balance', overflow: true, separated: true, needs: ['cluster:describe'], load: () => import('./balance.js') },
+  balance: { name: 'Balance', overflow: true, needs: ['cluster:describe'], load: () => import('./balance.js') },
   backups: { name: 'Backups', overflow: true, needs: ['cluster:describe'], load: () => import('./backups.js') },
   access: { name: 'Security', overflow: true, needs: ['cluster:describe'], load: () => import('./access.js') },
   tenants: { name: 'Tenants', overflow: true, needs: ['cluster:describe', 'cluster:describe_configs'], probe: '/tenants', load: () => import('./tenants.js') },
   activity: { name: 'Activity', overflow: true, load: () => import('./activity.js') },
-  manual: { name: 'Manual', overflow: true, separated: true, load: () => import('./manual.js') },
+  manual: { name: 'Manual', overflow: true, load: () => import('./manual.js') },
 };
+
+/** @type {Record<string, string>} The headings of the navigation, by the first page of their group. */
+const headings = { topics: 'Data', connectors: 'Pipelines', nodes: 'Cluster', access: 'Access', manual: 'Help' };
+
+/** @param {string} page */
+function groupOf(page) {
+  const ids = Object.keys(pages);
+  return headings[ids.slice(0, ids.indexOf(page) + 1).findLast((id) => id in headings) ?? ''];
+}
+
+/**
+ * Creates the links to pages, below the headings of their groups.
+ * @param {string[]} ids @param {(id: string) => Record<string, string | null>} props
+ */
+const navLinks = (ids, props) => ids.map((id, i) => [
+  groupOf(id) !== groupOf(ids[i - 1]) && h('div', { class: 'nav-heading' }, groupOf(id)),
+  h('a', props(id), icon(id), pages[id].name),
+]);
 
 /** @type {Session | undefined} Undefined until the user has signed in. */
 let session;
@@ -61,15 +79,16 @@ function renderNav(session, cluster, page, may) {
   const offered = Object.entries(pages).filter(([id, p]) => (
     id === page || (p.needs ?? []).every(may) || (p.probe && probe(clusterPath(cluster) + p.probe, () => updateNav()))));
   const overflow = h('div', { popover: 'auto', class: 'menu', id: 'overflow', onclick: () => overflow.hidePopover() },
-    offered.filter(([, p]) => p.overflow).map(([id, p]) => h('a', { href: link(cluster, id) }, p.name)),
+    navLinks(offered.filter(([, p]) => p.overflow).map(([id]) => id), (id) => ({ href: link(cluster, id) })),
     userInfo(session, cluster));
   render(nav,
     h('a', { class: 'brand', href: link(cluster, 'overview') }, logo(), 'Moldau'),
-    offered.map(([id, p]) => [
-      p.separated ? h('div', { class: 'sep' }) : null,
-      h('a', { class: 'item' + (p.overflow ? ' more' : ''), href: link(cluster, id), 'aria-current': id === page ? 'page' : null }, p.name),
-    ]),
-    h('button', { class: 'item overflow', popovertarget: 'overflow', 'aria-current': pages[page]?.overflow ? 'page' : null }, 'More'),
+    navLinks(offered.map(([id]) => id), (id) => ({
+      class: pages[id].overflow ? 'item more' : 'item', href: link(cluster, id),
+      'aria-current': id === page ? 'page' : null,
+    })),
+    h('button', { class: 'item overflow', popovertarget: 'overflow', 'aria-current': pages[page]?.overflow && 'page' },
+      icon('more'), 'More'),
     overflow,
     h('footer', { class: 'muted' }, userInfo(session, cluster)));
 }

@@ -1,4 +1,5 @@
 // Helpers that create elements. Strings always become text nodes and are never parsed as HTML.
+import { postpone } from './still.js';
 
 /** @typedef {Node | string | number | null | undefined | false | Child[]} Child */
 /** @typedef {Record<string, string | number | boolean | null | undefined | EventListener | Partial<CSSStyleDeclaration>>} Props */
@@ -69,6 +70,7 @@ export function svg(tag, props, ...children) {
  * @param {...Child} children
  */
 export function render(parent, ...children) {
+  if (postpone(parent, () => render(parent, ...children))) return;
   const focused = parent.contains(document.activeElement) ? document.activeElement : null;
   const key = focused && (focused.getAttribute('href') || focused.getAttribute('data-key') || focused.id);
   const content = document.createDocumentFragment();

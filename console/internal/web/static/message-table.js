@@ -7,6 +7,7 @@ import { number, time } from './format.js';
 import { highlightJSON } from './highlight.js';
 import { isScalar, members, withoutBranch } from './json-fields.js';
 import { updateQuery } from './page.js';
+import { afterClick, hasSelection } from './still.js';
 
 const rowsMax = 2000; // The number of rows that a live tail keeps.
 const inspectedMax = 100; // The number of messages whose fields are offered as columns.
@@ -112,6 +113,13 @@ function parseColumns(text) {
   }
 }
 
+/**
+ * Returns the name of a field in a filter.
+ * @param {Path} path
+ */
+const filterName = (path) => ['value', ...path.map((name) => (/^[\w-]+$/.test(name) ? name : JSON.stringify(name)))]
+  .join('.');
+
 /** MessageTable shows messages as rows that expand to their details. */
 export class MessageTable {
   /** @param {Context} c @param {(m: Message) => HTMLElement} expand */
@@ -122,6 +130,12 @@ export class MessageTable {
     this.columns = this.chosen ?? [];
     /** @type {Entry[]} */
     this.entries = [];
+    /** @type {Message[]} The messages of a live tail that wait until the user has finished reading. */
+    this.pending = [];
+    this.received = 0;
+    /** Called after waiting messages have appeared. */
+    this.onFlush = () => {};
+    this.showNew = button('Show new messages', () => this.flush(), { class: 'plain', hidden: true });
     this.head = h('tr');
     this.body = h('tbody');
     this.element = h('div', { class: 'table record', tabindex: 0, role: 'region', 'aria-label': 'Messages' }, h('table', null, h('thead', null, this.head), this.body));
@@ -134,11 +148,43 @@ export class MessageTable {
 
   clear() {
     this.entries = [];
+    this.pending = [];
+    this.received = 0;
+    this.showNew.hidden = true;
     this.body.replaceChildren();
   }
 
-  /** @param {Message[]} messages @param {boolean} onTop Whether each message goes above the previous one. */
-  add(messages, onTop) {
+  /** @param {Message[]} messages @param {boolean} live Whether each message goes above the previous one. */
+  async add(messages, live) {
+    if (!live) return this.insert(messages, false);
+    this.pending = [...this.pending, ...messages].slice(-rowsMax);
+    this.received += messages.length;
+    await afterClick();
+    if (!this.pending.length) return;
+    if (this.isBeingRead()) this.showNew.hidden = false;
+    else this.flush();
+  }
+
+  /** Reports whether new rows at the top would move rows that the user is reading. */
+  isBeingRead() {
+    const scrolledDown = this.element.getBoundingClientRect().top < 0;
+    return scrolledDown || hasSelection(this.body) || !!this.body.querySelector('.open, :focus-visible');
+  }
+
+  flush() {
+    this.insert(this.pending.splice(0), true);
+    this.showNew.hidden = true;
+    this.onFlush();
+  }
+
+  /** Returns the end of a sentence that says which of a live tail's messages the table lacks. */
+  shownPart() {
+    if (!this.showNew.hidden) return ', paused while you read';
+    return this.received > rowsMax ? `, showing the latest ${number(rowsMax)}` : '';
+  }
+
+  /** @param {Message[]} messages @param {boolean} onTop */
+  insert(messages, onTop) {
     if (!messages.length) return;
     if (!this.entries.length) this.columns = this.chosen ?? automaticColumns(messages);
     const added = messages.slice(-rowsMax).map((m) => this.entry(m));
@@ -157,8 +203,9 @@ export class MessageTable {
     const messages = this.entries.map((e) => e.message), expanded = this.entries.map((e) => detailsOf(e.row));
     this.chosen = columns;
     updateQuery({ columns: columns && JSON.stringify(columns) });
-    this.clear();
-    this.add(messages, false);
+    this.entries = [];
+    this.body.replaceChildren();
+    this.insert(messages, false);
     this.entries.forEach(({ row }, i) => {
       expanded[i]?.firstElementChild?.setAttribute('colspan', String(row.cells.length));
       if (expanded[i]) row.after(expanded[i]);
@@ -170,7 +217,7 @@ export class MessageTable {
     this.element.classList.toggle('with-fields', columns.length > 0);
     this.element.classList.toggle('only-fields', columns.length > 0 && !this.entries.some((e) => e.hasRest));
     render(this.head, h('th', null, 'Timestamp'), ['Partition', 'Offset'].map((text) => h('th', { class: 'num hide-s' }, text)), h('th', null, 'Key'),
-      columns.map((path) => h('th', { class: 'field-cell mono', title: 'value.' + path.join('.') }, path.join('.'))),
+      columns.map((path) => h('th', { class: 'field-cell mono', title: filterName(path) }, path.join('.'))),
       h('th', { class: 'rest' }, columns.length ? 'Rest of the value' : 'Value'));
   }
 
@@ -193,7 +240,9 @@ export class MessageTable {
     const mark = m.transaction && [h('span', { class: m.transaction === 'open' ? 'tag warn' : 'tag bad', title: transactionNotes[m.transaction] }, m.transaction), ' '];
     const [clock, zone] = time(m.timestamp).split(/(?= \S+$)/); // On a phone, only the top bar names the time zone.
     const row = h('tr', { tabindex: 0, class: m.transaction ? 'uncommitted' : null },
-      h('td', { class: 'mono' }, clock, h('span', { class: 'hide-s' }, zone)), h('td', { class: 'num hide-s' }, String(m.partition)), h('td', { class: 'num hide-s' }, number(m.offset)),
+      h('td', { class: 'mono' }, clock, h('span', { class: 'hide-s' }, zone)),
+      h('td', { class: 'num hide-s' }, String(m.partition)),
+      h('td', { class: 'num hide-s' }, String(m.offset)),
       h('td', { class: m.key.window ? 'clip key mono windowed' : 'clip key mono' }, oneLine(m.key)),
       columns.map((path) => fieldCell(m.value, fields, path)), h('td', { class: 'clip mono rest' }, mark, rest));
     const toggle = () => {

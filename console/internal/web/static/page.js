@@ -5,6 +5,7 @@
 import { apiRoot, clusterPath, link } from './address.js';
 import { ApiError, query, request } from './api.js';
 import { button, errorMessage, h, render } from './dom.js';
+import { afterClick, inPlace } from './still.js';
 
 /**
  * The state that the router passes to a page.
@@ -67,13 +68,15 @@ export function poll(c, load, view, intervalMs = 5000, onError = errorView) {
   const refresh = async () => {
     clearTimeout(timer);
     try {
-      const data = await load();
+      const data = await load().finally(afterClick);
       /** @type {{counting?: unknown, stale?: unknown, verdict?: unknown}} */
       const status = data;
       counting = status.counting === true;
       const json = JSON.stringify(data);
       const warn = status.stale === true && !status.verdict && onError === errorView;
-      if (json !== rendered) render(box, warn ? h('div', { class: 'note bad', role: 'alert' }, 'The cluster is unreachable. Showing the last known state.') : null, view(data));
+      const note = warn && h('div', { class: 'note bad', role: 'alert' },
+        'The cluster is unreachable. Showing the last known state.');
+      if (json !== rendered) inPlace(box, () => render(box, note, view(data)));
       rendered = json;
     } catch (err) {
       if (c.signal.aborted) return;

@@ -5,12 +5,15 @@
 import { base } from './address.js';
 import { query, stream } from './api.js';
 import { asyncButton, button, dialog, errorMessage, field, foldButton, form, h, render, select, toast } from './dom.js';
+import { Exporter } from './export.js';
 import { bytes, duration, indent, number } from './format.js';
 import { highlightJSON } from './highlight.js';
+import { interruptedTail, LiveTail } from './live-tail.js';
 import { MessageTable, oneLine, transactionNotes, windowBounds } from './message-table.js';
 import { apiUrl, empty, updateQuery } from './page.js';
 import { produce } from './produce.js';
 import { pageFormats, redriveOffer } from './redrive.js';
+import { omissions, SearchStatus } from './search-status.js';
 import { fromInput, toInput, zoneOf } from './zone.js';
 
 const defaultLimit = 100, maxLimit = 500; // The number of search results.
@@ -41,11 +44,17 @@ export function messages(c, topic) {
   c.signal.addEventListener('abort', () => search.abort());
   addEventListener('messages-changed', () => params.from === 'live' || run(), { signal: c.signal });
 
-  const status = h('div', { class: 'progress', 'aria-live': 'polite' }), notice = h('div'), suggestion = h('div'), footer = h('div');
+  /** @type {LiveTail | undefined} */
+  let tail;
+  const status = new SearchStatus({
+    stop: () => search.abort(), resume: () => follow(), showUncommitted: () => uncommitted.click(),
+  });
+  const exporter = new Exporter(apiUrl(c, path + '/export'), c.signal), suggestion = h('div'), footer = h('div');
   const table = new MessageTable(c, (m) => details(c, path, m, redrive.buttonFor(m))), results = table.element;
   const filter = h('input', { class: 'grow mono', value: params.q, 'aria-label': 'Filter', placeholder: 'Search text, or a filter: value.total > 500 and key startswith "cz-"', spellcheck: 'false' });
   const position = h('input', { type: toInput(params.at) ? 'datetime-local' : 'text', value: toInput(params.at) || params.at, 'aria-label': 'Timestamp or offset', hidden: !['time', 'offset'].includes(params.from) });
-  const partition = h('input', { type: 'number', min: 0, value: params.partition, placeholder: 'All partitions', 'aria-label': 'Partition', class: 'narrow folded' });
+  const partition = h('input', { type: 'number', min: 0, value: params.partition, placeholder: 'All partitions', 'aria-label': 'Partition', class: 'narrow' });
+  partition.addEventListener('change', () => run());
   const start = h('div', { class: 'seg', role: 'group', 'aria-label': 'Start position' }, startPositions.map(([id, label]) => h('button', {
     type: 'button',
     'aria-pressed': String(id === params.from),
@@ -85,61 +94,107 @@ export function messages(c, topic) {
       run();
     }, { class: 'plain' }));
 
-  /**
-   * Reports that an open transaction hides messages.
-   * @param {number} offsets
-   */
-  const withheldNotice = (offsets) => h('div', { class: 'note' },
-    `An open transaction holds back newer messages (up to ${number(offsets)}). `, button('Show them', () => uncommitted.click(), { class: 'plain' }));
-
-  /** @param {Progress} p @param {boolean} done */
-  function showProgress(p, done) {
-    const stop = done ? null : button('Stop', () => search.abort(), { 'data-key': 'stop' });
-    if (params.from === 'live') return render(status, h('small', null, done ? 'Stopped.' : `Waiting for messages. ${number(p.found)} received.`), stop);
-    const speed = p.ms > 500 ? `, ${bytes(p.bytes / p.ms * 1000)}/s` : '';
-    render(status,
-      h('small', null, `${number(p.found)} found, ${number(p.looked)} of ${number(p.total)} offsets scanned${done ? ` in ${duration(p.ms)}` : ''}${speed}`),
-      done ? null : h('progress', { max: 1, value: p.share, 'aria-label': 'Search progress' }), stop);
+  /** Returns the parameters that the form shows. */
+  function typed() {
+    const isTime = position.type === 'datetime-local' && position.value;
+    const at = isTime ? fromInput(position.value) : position.value;
+    return {
+      ...params, q: filter.value, partition: partition.value, uncommitted: uncommitted.checked ? '1' : '',
+      tz: zoneOf(filter.value), at: position.hidden ? '' : at,
+    };
   }
 
-  async function run() {
-    search.abort();
-    const current = search = new AbortController();
-    params.q = filter.value;
-    params.partition = partition.value;
-    params.uncommitted = uncommitted.checked ? '1' : '';
-    params.tz = zoneOf(filter.value);
-    params.at = position.hidden ? '' : position.type === 'datetime-local' && position.value ? fromInput(position.value) : position.value;
+  let searched = ''; // The parameters of the shown results.
+  /** @param {string} [tailStart] The position at which a live tail starts. */
+  function run(tailStart = '') {
+    Object.assign(params, typed());
+    searched = query(params);
     updateQuery({ ...params, from: params.from === 'newest' ? '' : params.from });
     table.clear();
-    notice.replaceChildren();
-    footer.replaceChildren();
+    exporter.cancel();
     suggestion.replaceChildren();
     results.hidden = false;
+    tail = params.from === 'live' ? new LiveTail(apiUrl(c, path + '/records'), { ...params }, tailStart) : undefined;
+    return tail ? follow() : scan();
+  }
+
+  /** Stops the running search, and returns the controller of the next one. */
+  function restart() {
+    search.abort();
+    status.note([]);
+    footer.replaceChildren();
+    return search = new AbortController();
+  }
+
+  /** @param {SearchUpdate} update */
+  function showUpdate({ records = [], progress }) {
+    status.note(omissions(progress, !!tail), progress.withheld);
+    redrive.observe(records);
+    const kind = records.find((m) => m.suggestedWindow)?.suggestedWindow;
+    if (kind && !params.window && !suggestion.firstChild) suggestion.append(windowNotice(kind));
+    table.add(records, !!tail);
+  }
+
+  /** @param {unknown} err */
+  const showFailure = (err) => status.note([errorMessage(err)]);
+
+  async function follow() {
+    const current = restart(), own = tail;
+    if (!own) return;
+    const received = () => `${number(own.totals.found)} received${table.shownPart()}.`;
+    table.onFlush = () => status.show(current.signal.aborted ? 'paused' : 'running',
+      `${current.signal.aborted ? 'Stopped' : 'Waiting for messages'}. ${received()}`);
+    current.signal.addEventListener('abort', table.onFlush);
+    status.show('running', 'Connecting…');
+    results.hidden = false;
+    try {
+      await own.follow(current.signal, (update) => {
+        showUpdate(update);
+        if (own.position) table.onFlush();
+      }, (cause) => {
+        status.show('running', `Reconnecting… ${received()}`);
+        status.note([`The tail is interrupted: ${cause || 'the console does not respond'}. It will resume here.`]);
+      });
+    } catch (err) {
+      if (current.signal.aborted) return;
+      results.hidden = !table.entries.length;
+      table.onFlush = () => status.show('ended', own.start && `Stopped. ${received()}`);
+      table.onFlush();
+      showFailure(err);
+    }
+  }
+
+  async function scan() {
+    const current = restart();
     /** @type {Progress} */
     let progress = { found: 0, looked: 0, total: 0, ms: 0, bytes: 0, share: 0 };
+    status.show('running', 'Searching…');
     try {
       await stream(apiUrl(c, `${path}/records${query(params)}`), current.signal, (/** @type {SearchUpdate} */ update) => {
         progress = update.progress;
-        if (progress.withheld && !notice.firstChild) notice.append(withheldNotice(progress.withheld));
-        if (!progress.withheld) notice.replaceChildren();
-        redrive.observe(update.records ?? []);
-        const kind = update.records?.find((m) => m.suggestedWindow)?.suggestedWindow;
-        if (kind && !params.window && !suggestion.firstChild) suggestion.append(windowNotice(kind));
-        table.add(update.records ?? [], params.from === 'live');
-        showProgress(progress, !!update.done);
+        showUpdate(update);
+        if (progress.total) status.show('running', progressText(progress, ''), progress.share);
       });
+      status.show('ended', progress.total ? progressText(progress, ` in ${duration(progress.ms)}`) : '');
       results.hidden = !table.entries.length;
-      if (!progress.total) render(status);
-      if (results.hidden) footer.append(empty(progress.total ? 'No messages match.' : progress.withheld ? 'No committed messages.' : params.at ? 'No messages at or after this position.' : 'No messages.'));
+      if (results.hidden) footer.append(empty(emptyText(progress, params.at)));
       else if (progress.found >= (Number(params.limit) || defaultLimit)) footer.append(limitNotice(progress.found));
     } catch (err) {
       if (current !== search || c.signal.aborted) return;
       results.hidden = !table.entries.length;
-      if (progress.total || current.signal.aborted) showProgress(progress, true);
-      else render(status);
-      if (!current.signal.aborted) render(footer, h('div', { class: 'note bad', role: 'alert' }, errorMessage(err)));
+      status.show('ended', progress.total || current.signal.aborted ? `Stopped. ${progressText(progress, '')}` : '');
+      if (!current.signal.aborted) showFailure(err);
     }
+  }
+
+  /** Shows the results of the typed search, unless the page already does. A tail starts over with it. */
+  const applyTyped = () => query(typed()) === searched || run(tail?.start);
+
+  /** @param {string} format */
+  function exportAs(format) {
+    const range = tail?.range();
+    applyTyped();
+    exporter.download({ ...params, ...range, limit: '', form: format });
   }
 
   /**
@@ -160,39 +215,55 @@ export function messages(c, topic) {
   };
   const options = foldButton('Options');
   if (params.partition || params.uncommitted) options.click(); // They change which messages appear.
-  queueMicrotask(run);
+  queueMicrotask(() => run(interruptedTail()));
   return [
-    h('form', { class: 'tools search', onsubmit }, start, position, partition, h('span', { class: 'grow' }),
-      h('button', { type: 'button', class: 'folded', popovertarget: 'search-menu' }, 'Save or export'), searchMenu(c, path, topic, params),
-      options,
+    h('form', { class: 'tools search', onsubmit }, start, position,
+      h('div', { class: 'search-filter' }, filter, h('button', null, 'Search')), redrive.button,
       !c.may('topic:write') ? null : button('Produce message', () => produce(c, path, null), { class: 'main' }),
-      h('div', { class: 'row' }, filter, h('button', null, 'Search'), redrive.button),
-      h('div', { class: 'view-options folded' },
+      h('div', { class: 'search-status' }, status.line, table.showNew,
+        h('button', { type: 'button', popovertarget: 'search-menu' }, 'Save or export'),
+        searchMenu(topic, params, applyTyped, exportAs), options),
+      h('div', { class: 'view-options folded' }, partition,
         h('button', { type: 'button', popovertarget: table.menu.id }, 'Columns'), table.menu,
         [['Key as', keyFormat], ['Key window', keyWindow], ['Value as', valueFormat]].map((content) => h('label', { class: 'check' }, content)),
         h('label', { class: 'check' }, uncommitted, 'Include aborted and open transactions'))),
-    notice,
+    exporter.element,
+    status.notes,
     suggestion,
-    status,
     results,
     footer,
   ];
 }
 
+/** @param {Progress} p @param {string} took */
+function progressText(p, took) {
+  const speed = p.ms > 500 ? `, ${bytes(p.bytes / p.ms * 1000)}/s` : '';
+  return `${number(p.found)} found, ${number(p.looked)} of ${number(p.total)} offsets scanned${took}${speed}`;
+}
+
+/** @param {Progress} p @param {string} at */
+function emptyText(p, at) {
+  if (omissions(p, false).length) return 'Nothing was found in the part that could be searched.';
+  if (p.total) return 'No messages match.';
+  if (p.withheld) return 'No committed messages.';
+  return at ? 'No messages at or after this position.' : 'No messages.';
+}
+
 /**
  * Creates the menu with the saved searches and the export formats.
- * @param {Context} c @param {string} path @param {string} topic @param {SearchParams} params
+ * @param {string} topic @param {SearchParams} params
+ * @param {() => unknown} applyTyped @param {(format: string) => void} exportAs
  */
-function searchMenu(c, path, topic, params) {
+function searchMenu(topic, params, applyTyped, exportAs) {
   const menu = h('div', { popover: 'auto', class: 'menu', id: 'search-menu' });
   /** @param {string} label @param {string} format */
-  const exportButton = (label, format) => button(label, () => {
-    location.href = apiUrl(c, `${path}/export${query({ ...params, limit: '', from: params.from === 'live' ? 'newest' : params.from, form: format })}`);
-  }, { popovertarget: 'search-menu', popovertargetaction: 'hide' });
+  const exportButton = (label, format) => button(label, () => exportAs(format),
+    { popovertarget: 'search-menu', popovertargetaction: 'hide' });
   const update = () => {
     /** @type {Record<string, string>} */
     const saved = JSON.parse(localStorage.getItem(savedSearchesKey) ?? '{}');
     const save = () => dialog('Save search', (close) => {
+      applyTyped();
       const name = h('input', { required: true, autofocus: true, value: `${topic} ${params.q}`.trim() });
       return form('Save', field('Name', name, 'Searches are saved in this browser. To share a search, copy the page URL.'), async () => {
         localStorage.setItem(savedSearchesKey, JSON.stringify({ ...saved, [name.value]: location.pathname + location.search }));
@@ -205,7 +276,8 @@ function searchMenu(c, path, topic, params) {
         localStorage.setItem(savedSearchesKey, JSON.stringify(saved));
         update();
       }, { 'aria-label': `Delete ${name}`, title: 'Delete saved search', 'data-key': name }))),
-      button('Save search', save), exportButton('Export as JSON lines', 'jsonl'), exportButton('Export as CSV', 'csv'));
+      button('Save search', save), exportButton('Export as JSON lines', 'jsonl'), exportButton('Export as CSV', 'csv'),
+      h('small', null, `An export has all ${params.from === 'live' ? 'received messages' : 'results'}, oldest first.`));
   };
   menu.addEventListener('beforetoggle', update);
   return menu;
@@ -220,7 +292,8 @@ function fullText(p) {
   if (p.form === 'null') return h('p', null, h('span', { class: 'tag' }, 'null'));
   if (p.window) return [fullText(p.window.key), windowBounds(p.window)];
   const text = p.display?.type ? p.display.text : p.form === 'json' ? highlightJSON(indent(p.text)) : p.text;
-  return [p.error ? h('div', { class: 'note' }, p.error) : null, h('pre', { class: 'json', tabindex: 0 }, text)];
+  return [p.error ? h('div', { class: 'note' }, p.error) : null, h('pre', { class: 'json', tabindex: 0 }, text),
+    p.cut && h('small', null, 'Only the beginning is shown.')];
 }
 
 /** @param {Message} m */
@@ -243,12 +316,12 @@ function details(c, path, message, redriveButton) {
     m.headers?.length ? [h('h2', null, 'Headers'), h('dl', { class: 'mono' }, m.headers.map(([name, text], i) => [
       h('dt', null, name), h('dd', null, oneLine({ form: m.headerForms?.[i] ?? 'text', text, display: m.headerDisplays?.[i] }, Infinity)),
     ]))] : null,
-    h('small', null, `Partition ${m.partition}, offset ${number(m.offset)}, ${bytes(m.size)}${m.masked ? ', contains masked fields' : ''}`),
+    h('small', null, `Partition ${m.partition}, offset ${m.offset}, ${bytes(m.size)}${m.masked ? ', contains masked fields' : ''}`),
     h('div', { class: 'tools' },
       m.key.cut || m.value.cut ? asyncButton('Show full message', async () => show(await loadInFull())) : null,
       !c.may('topic:write') || m.masked ? null : asyncButton('Edit and resend', async () => produce(c, path, await loadInFull())),
       redriveButton,
-      asyncButton('Copy as JSON', () => copy(m)),
+      asyncButton('Copy as JSON', async () => copy(m.key.cut || m.value.cut ? await loadInFull() : m)),
       h('a', { class: 'button', href: location.pathname + query({ from: 'offset', at: m.offset, partition: m.partition, uncommitted: new URLSearchParams(location.search).get('uncommitted'), ...shownAs }) }, 'Permalink')));
   show(message);
   return box;

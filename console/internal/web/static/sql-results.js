@@ -3,6 +3,7 @@
 import { button, h, render } from './dom.js';
 import { count, number, time } from './format.js';
 import { download, isNumeric, toCSV, toJSON } from './sql-export.js';
+import { afterClick, hasSelection } from './still.js';
 
 const shownMax = 1000, cellCharactersMax = 2000, unwrappedMax = 32, redrawMs = 200;
 const keptMax = 100_000, liveKeptMax = 10_000, keptCharactersMax = 50_000_000; // The limits of an export.
@@ -18,20 +19,29 @@ export function resultTable({ columns, types = [], live, keyed, key = [] }) {
   const isTime = columns.map((name, i) => types[i] === 'BIGINT' && /(^|_)WINDOW_?(START|END)$/i.test(name));
   const classes = columns.map((_, i) => (isNumeric(types[i]) && !isTime[i] ? 'num' : null));
   const body = h('tbody'), summary = h('small', { class: 'grow' }), which = live ? 'latest' : 'first';
-  let received = 0, characters = 0, timer = 0, dropped = false;
+  let received = 0, characters = 0, timer = 0, dropped = false, ended = false;
   /** @param {string | null} cell @param {number} i @param {boolean} deleted */
   const content = (cell, i, deleted) => {
     if (cell === null) return h('span', { class: 'muted' }, deleted ? 'deleted' : 'NULL');
     if (isTime[i] && Number.isSafeInteger(Number(cell))) return h('span', { title: cell }, time(Number(cell)));
     return cell.length > cellCharactersMax ? cell.slice(0, cellCharactersMax) + '…' : cell;
   };
+  /** @param {{cells: SqlRow, deleted: boolean}} of */
+  const row = ({ cells, deleted }) => h('tr', null, cells.map((cell, i) => (
+    h('td', { class: classes[i] ?? ((cell?.length ?? 0) > unwrappedMax ? 'long' : null) }, content(cell, i, deleted)))));
+  /** @returns {number} */
+  const drawSoon = () => (timer ||= setTimeout(() => afterClick().then(draw), redrawMs));
   const draw = () => {
     timer = 0;
+    const scrolledDown = live && !keyed && scroller.scrollTop > 0; // New rows would move the visible ones.
+    const paused = !ended && (scrolledDown || hasSelection(body));
+    if (paused) drawSoon();
     const shown = live ? [...rows.values()].slice(-shownMax) : [...rows.values()].slice(0, shownMax);
     if (live && !keyed) shown.reverse();
-    render(body, shown.map(({ cells, deleted }) => h('tr', null, cells.map((cell, i) => h('td', { class: classes[i] ?? ((cell?.length ?? 0) > unwrappedMax ? 'long' : null) }, content(cell, i, deleted))))));
+    if (!paused) render(body, shown.map(row));
     const total = keyed ? `${count(rows.size, 'row')}, ${count(received, 'update')}` : count(received, 'row');
-    render(summary, live ? [h('span', { class: 'tag on' }, 'Live'), ' '] : null, total,
+    render(summary, live && !ended && [h('span', { class: 'tag on' }, 'Live'), ' '], total,
+      paused && '; paused while you read',
       dropped || rows.size > shownMax ? `; showing the ${which} ${number(shown.length)}` : '', dropped ? `; an export has only the ${which} ${number(rows.size)}` : '');
   };
   /** @param {string | number} id */
@@ -45,17 +55,19 @@ export function resultTable({ columns, types = [], live, keyed, key = [] }) {
     return { columns: [...columns, '(deleted)'], types: [...types, 'BOOLEAN'], rows: all.map((row) => [...row.cells, String(row.deleted)]) };
   };
   const fileName = () => (dropped ? `result-${which}-${rows.size}` : 'result');
+  const head = columns.map((name, i) => h('th', { scope: 'col', class: classes[i], title: types[i] }, name));
+  const scroller = h('div', { class: 'table', tabindex: 0, role: 'region', 'aria-label': 'Result' },
+    h('table', { class: 'mono' }, h('thead', null, h('tr', null, head)), body));
   const table = {
-    box: h('div', null, h('div', { class: 'table', tabindex: 0, role: 'region', 'aria-label': 'Result' },
-      h('table', { class: 'mono' }, h('thead', null, h('tr', null, columns.map((name, i) => h('th', { scope: 'col', class: classes[i], title: types[i] }, name)))), body)),
-    h('div', { class: 'sql-summary' }, summary,
+    box: h('div', null, h('div', { class: 'sql-summary' }, summary, // Below the table, new rows would move the buttons.
       button('Export as CSV', () => download(fileName() + '.csv', 'text/csv', toCSV(result())), { class: 'plain' }),
-      button('Export as JSON', () => download(fileName() + '.json', 'application/json', toJSON(result())), { class: 'plain' }))),
+      button('Export as JSON', () => download(fileName() + '.json', 'application/json', toJSON(result())), { class: 'plain' })),
+    scroller),
     /** @param {SqlRow} cells @param {boolean} deleted */
     add(cells, deleted) {
       const id = keyed ? JSON.stringify(key.map((i) => cells[i])) : received;
       received++;
-      timer ||= setTimeout(draw, redrawMs);
+      drawSoon();
       if (keyed && deleted) return remove(id);
       if (dropped && !live && !rows.has(id)) return;
       const size = cells.reduce((n, cell) => n + 1 + (cell?.length ?? 0), 0);
@@ -68,8 +80,8 @@ export function resultTable({ columns, types = [], live, keyed, key = [] }) {
     },
     end() {
       clearTimeout(timer);
+      ended = true;
       draw();
-      summary.querySelector('.tag')?.remove();
     },
   };
   draw();

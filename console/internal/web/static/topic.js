@@ -5,8 +5,8 @@
 import { resourceAcls } from './acls.js';
 import { chart } from './charts.js';
 import { configTable } from './configs.js';
-import { asyncButton, breakable, button, confirmByName, dialog, errorMessage, field, foldButton, form, h, render, toast } from './dom.js';
-import { ago, bytes, count, messageCount, number, rate, timeLag } from './format.js';
+import { asyncButton, breakable, button, confirmByName, dialog, errorMessage, field, form, h, render, toast } from './dom.js';
+import { ago, bytes, count, messageCount, number, offset, rate, timeLag } from './format.js';
 import { importFile } from './import.js';
 import { empty, link, navigate, poll, table } from './page.js';
 import { produce } from './produce.js';
@@ -54,8 +54,9 @@ export function show(c) {
     acls: ['ACLs', () => resourceAcls(c, path + '/acls', { resource: 'topic', name }), 'cluster:describe'],
   };
   return [
-    h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('div', { class: 'topic-tags' }, summary.box, ' ', features.box)),
-    ['topic:write', 'topic:alter', 'topic:delete', 'cluster:alter'].some(c.may) && tools,
+    h('div', { class: 'page topic-head' }, h('h1', { class: 'long' }, name),
+      h('div', { class: 'topic-tags' }, summary.box, ' ', features.box),
+      ['topic:write', 'topic:alter', 'topic:delete', 'cluster:alter'].some(c.may) && tools),
     tabs(c, 'topics', 'Topic', views),
   ];
 }
@@ -80,8 +81,16 @@ function featureTags(c, f) {
  * Returns the actions of an internal topic. The other actions would destroy its owner's state.
  * @param {Context} c @param {string} path
  */
-const internalActions = (c, path) => h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
-  c.may('cluster:alter') && asyncButton('Change replication factor', () => changeReplicas(c, path)));
+const internalActions = (c, path) => c.may('cluster:alter')
+  && actionMenu(asyncButton('Change replication factor', () => changeReplicas(c, path)));
+
+/** @param {...Child} buttons */
+function actionMenu(...buttons) {
+  const props = { popover: 'auto', class: 'menu topic-actions', id: 'topic-menu', onclick: () => menu.hidePopover() };
+  /** @type {HTMLElement} */
+  const menu = h('div', props, buttons);
+  return [h('button', { type: 'button', class: 'opens', popovertarget: menu.id }, 'Topic actions'), menu];
+}
 
 /** @param {Context} c @param {string} path */
 function reassignmentProgress(c, path) {
@@ -125,8 +134,9 @@ function tiers(all) {
     if (!tier) return [];
     const { storeUp, cacheHits, cacheMisses } = tier.leader, reads = cacheHits + cacheMisses;
     return [[
-      number(partition), bytes(tier.localBytes), bytes(tier.remoteBytes), number(tier.localStartOffset), number(tier.uploadLag),
-      reads ? `${Math.round(100 * cacheHits / reads)}%` : 'no reads', storeUp ? 'available' : h('span', { class: 'tag bad' }, 'unavailable'),
+      String(partition), bytes(tier.localBytes), bytes(tier.remoteBytes), offset(tier.localStartOffset),
+      number(tier.uploadLag),
+      reads ? `${Math.floor(100 * cacheHits / reads)}%` : 'no reads', storeUp ? 'available' : h('span', { class: 'tag bad' }, 'unavailable'),
     ]];
   });
   if (!rows.length) return null;
@@ -140,11 +150,11 @@ function tiers(all) {
 function partitionRow(p, atMost, hasLeaderRacks) {
   const isr = p.isr ?? [];
   return [
-    number(p.partition),
+    String(p.partition),
     p.leader < 0 ? h('span', { class: 'tag bad' }, 'none') : [String(p.leader), hasLeaderRacks || p.leader === p.replicas[0] ? null : [' ', h('small', null, 'not preferred')]],
     p.replicas.join(', '),
     isr.length < p.replicas.length ? h('span', { class: 'tag warn' }, isr.join(', ') || 'none') : isr.join(', '),
-    number(p.start), number(p.end), messageCount(p.end - p.start, atMost), bytes(p.bytes),
+    offset(p.start), offset(p.end), messageCount(p.end - p.start, atMost), bytes(p.bytes),
   ];
 }
 
@@ -177,8 +187,7 @@ function actions(c, name, path) {
     await c.send('POST', path + '/empty');
     dispatchEvent(new Event('messages-changed'));
   });
-  return h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
-    foldButton('Topic actions'),
+  return actionMenu(
     c.may('topic:write') && !c.may('topic:read') && button('Produce message', () => produce(c, path, null)), // The Messages tab is hidden.
     c.may('topic:write') && button('Import messages', () => importFile(c, path)),
     c.may('topic:alter') && asyncButton('Add partitions', () => addPartitions(c, path)),

@@ -139,8 +139,12 @@
  * @property {number} size
  */
 
-/** @typedef {{found: number, looked: number, total: number, bytes: number, ms: number, share: number, withheld?: number}} Progress */
-/** @typedef {{records?: Message[], progress: Progress, done?: boolean}} SearchUpdate */
+/**
+ * @typedef {{found: number, looked: number, total: number, bytes: number, ms: number, share: number, withheld?: number,
+ *   unread?: {partitions: number[], cause: string}[], undecided?: number, doubt?: string, deleted?: number,
+ *   position?: string}} Progress
+ */
+/** @typedef {{records?: Message[], progress: Progress, done?: boolean, ended?: string}} SearchUpdate */
 /** @typedef {{to: Record<string, number>, unknown: number, skipped?: Record<string, number>, removed?: boolean, progress: Progress, done?: boolean}} RedriveUpdate */
 /** @typedef {{records: number, first?: Message[] | null, ignored?: string[]}} ImportResult Only a dry run has `first` and `ignored`. */
 
