@@ -6,7 +6,7 @@
 // console's own scripts.
 //
 // The modules are typed with JSDoc. Run tools/js/lint to check them. The directory third-party holds
-// CodeMirror and uPlot, which tools/js/bundle rebuilds.
+// the libraries that tools/js/bundle rebuilds.
 package web
 
 import (
@@ -16,6 +16,8 @@ import (
 	"net/http"
 	"path"
 	"strings"
+
+	"github.com/klauspost/compress/gzhttp"
 
 	"github.com/moldau/moldau/console/internal/public"
 )
@@ -38,7 +40,7 @@ func Handler(url string) http.Handler {
 	if err != nil {
 		panic(err) // the file is embedded in the binary
 	}
-	server := http.FileServerFS(static)
+	server := gzhttp.GzipHandler(http.FileServerFS(static))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			http.Error(w, "method not allowed", http.StatusMethodNotAllowed)

@@ -1,8 +1,8 @@
 // Downloads the results of a search.
 /** @import { Params } from './api.js' */
-/** @import { SearchUpdate } from './types.js' */
-import { query, stream } from './api.js';
+import { query } from './api.js';
 import { button, errorMessage, h, render } from './dom.js';
+import { streamSearch } from './search-status.js';
 
 /** Exporter checks an export before the download, because a browser does not show why a download has failed. */
 export class Exporter {
@@ -27,8 +27,8 @@ export class Exporter {
     render(this.element, h('div', { class: 'note unknown progress' },
       button('Cancel export', () => this.cancel()), 'Preparing the export…', bar));
     try {
-      await stream(this.url + query({ ...params, check: true }), signal,
-        (/** @type {SearchUpdate} */ update) => (bar.value = update.progress.share));
+      await streamSearch(this.url + query({ ...params, check: true }), signal,
+        (update) => (bar.value = update.progress.share));
       render(this.element);
       h('a', { href: this.url + query(params), download: true }).click();
     } catch (err) {

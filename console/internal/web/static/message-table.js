@@ -135,7 +135,10 @@ export class MessageTable {
     this.received = 0;
     /** Called after waiting messages have appeared. */
     this.onFlush = () => {};
-    this.showNew = button('Show new messages', () => this.flush(), { class: 'plain', hidden: true });
+    this.showNew = button('Show new messages', () => {
+      this.flush();
+      scrollTo(0, 0);
+    }, { class: 'main show-new', hidden: true });
     this.head = h('tr');
     this.body = h('tbody');
     this.element = h('div', { class: 'table record', tabindex: 0, role: 'region', 'aria-label': 'Messages' }, h('table', null, h('thead', null, this.head), this.body));

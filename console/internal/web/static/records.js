@@ -3,7 +3,7 @@
 /** @import { Context } from './page.js' */
 /** @import { Message, Payload, Progress, SearchUpdate } from './types.js' */
 import { base } from './address.js';
-import { query, stream } from './api.js';
+import { query } from './api.js';
 import { asyncButton, button, dialog, errorMessage, field, foldButton, form, h, render, select, toast } from './dom.js';
 import { Exporter } from './export.js';
 import { bytes, duration, indent, number } from './format.js';
@@ -13,7 +13,7 @@ import { MessageTable, oneLine, transactionNotes, windowBounds } from './message
 import { apiUrl, empty, updateQuery } from './page.js';
 import { produce } from './produce.js';
 import { pageFormats, redriveOffer } from './redrive.js';
-import { omissions, SearchStatus } from './search-status.js';
+import { omissions, SearchStatus, streamSearch } from './search-status.js';
 import { fromInput, toInput, zoneOf } from './zone.js';
 
 const defaultLimit = 100, maxLimit = 500; // The number of search results.
@@ -170,7 +170,7 @@ export function messages(c, topic) {
     let progress = { found: 0, looked: 0, total: 0, ms: 0, bytes: 0, share: 0 };
     status.show('running', 'Searching…');
     try {
-      await stream(apiUrl(c, `${path}/records${query(params)}`), current.signal, (/** @type {SearchUpdate} */ update) => {
+      await streamSearch(apiUrl(c, `${path}/records${query(params)}`), current.signal, (update) => {
         progress = update.progress;
         showUpdate(update);
         if (progress.total) status.show('running', progressText(progress, ''), progress.share);
@@ -220,7 +220,7 @@ export function messages(c, topic) {
     h('form', { class: 'tools search', onsubmit }, start, position,
       h('div', { class: 'search-filter' }, filter, h('button', null, 'Search')), redrive.button,
       !c.may('topic:write') ? null : button('Produce message', () => produce(c, path, null), { class: 'main' }),
-      h('div', { class: 'search-status' }, status.line, table.showNew,
+      h('div', { class: 'search-status' }, status.line,
         h('button', { type: 'button', popovertarget: 'search-menu' }, 'Save or export'),
         searchMenu(topic, params, applyTyped, exportAs), options),
       h('div', { class: 'view-options folded' }, partition,
@@ -231,6 +231,7 @@ export function messages(c, topic) {
     status.notes,
     suggestion,
     results,
+    table.showNew,
     footer,
   ];
 }

@@ -1,9 +1,23 @@
 // The status line of a search, and the notes about what its results lack.
-/** @import { Progress } from './types.js' */
+/** @import { Progress, SearchUpdate } from './types.js' */
+import { stream } from './api.js';
 import { button, h, render } from './dom.js';
 import { count, number } from './format.js';
 
 const partitionsShownMax = 30;
+
+/**
+ * Follows a search to its end. It fails if a proxy has cut the response short.
+ * @param {string} url @param {AbortSignal} signal @param {(update: SearchUpdate) => void} onUpdate
+ */
+export async function streamSearch(url, signal, onUpdate) {
+  let done = false;
+  await stream(url, signal, (/** @type {SearchUpdate} */ update) => {
+    done = !!update.done;
+    onUpdate(update);
+  });
+  if (!done) throw new Error('The connection closed before the search had finished. Try again.');
+}
 
 /** @param {number[]} all */
 function partitionList(all) {
