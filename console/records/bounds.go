@@ -79,7 +79,9 @@ func (r *Reader) Stable(ctx context.Context, ranges []Range) (withheld int64, er
 }
 
 // narrow calls apply for each range, with the offset of its partition at a timestamp.
-func (r *Reader) narrow(ctx context.Context, ranges []Range, at int64, committed bool, apply func(*Range, int64)) error {
+func (r *Reader) narrow(
+	ctx context.Context, ranges []Range, at int64, committed bool, apply func(*Range, int64),
+) error {
 	available := slices.DeleteFunc(slices.Clone(ranges), func(part Range) bool { return part.To == unknown })
 	offsets := r.listOffsets(ctx, available, at, committed)
 	for i, part := range ranges {

@@ -83,6 +83,7 @@ func timed(partition, ms int, value string) *kgo.Record {
 
 // TestSearchesAreMergedByTime compares searches with a sorted list, on topics with one busy partition.
 func TestSearchesAreMergedByTime(t *testing.T) {
+	queries := []Query{{}, {Limit: 20}, {Limit: 500}, {Newest: true, Limit: 20}, {Newest: true, Limit: 500}}
 	for seed := range uint64(4) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		partitions := 2 + random.IntN(12)
@@ -106,7 +107,7 @@ func TestSearchesAreMergedByTime(t *testing.T) {
 		for filter, oldest := range want {
 			newest := slices.Clone(oldest)
 			slices.Reverse(newest)
-			for _, q := range []Query{{}, {Limit: 20}, {Limit: 500}, {Newest: true, Limit: 20}, {Newest: true, Limit: 500}} {
+			for _, q := range queries {
 				want := map[bool][]string{false: oldest, true: newest}[q.Newest]
 				if q.Limit > 0 {
 					want = want[:min(q.Limit, len(want))]
@@ -140,11 +141,12 @@ func TestMergeHoldsFewLargeRecords(t *testing.T) {
 	}
 	f.write(all...)
 	r := f.reader()
-	r.Memory, r.RateMax = budget.WithLimit(16<<20), 0
+	r.Memory = budget.WithLimit(16 << 20)
 	ranges, err := r.Bounds(t.Context(), -1, 0, 0, -1)
 	f.must(err)
 	next := 0
-	_, err = r.Search(t.Context(), &workClock{}, Query{Ranges: ranges, Merged: true}, func(found []*Record, _ Progress) error {
+	q := Query{Ranges: ranges, Merged: true}
+	_, err = r.Search(t.Context(), &workClock{}, q, func(found []*Record, _ Progress) error {
 		if len(found)*valueBytes > heldBytesMax+fetchBytes {
 			t.Errorf("the search has held %d records", len(found))
 		}

@@ -70,7 +70,8 @@ func (s *search) newest(ctx context.Context) {
 // countFinal returns how many of the sorted records are newer than all records in the unread ranges.
 func countFinal(sorted []*Record, unread []Range, horizons map[int32]place) int {
 	for _, part := range unread {
-		older := slices.IndexFunc(sorted, func(r *Record) bool { return r.place().compare(horizons[part.Partition]) < 0 })
+		horizon := horizons[part.Partition]
+		older := slices.IndexFunc(sorted, func(r *Record) bool { return r.place().compare(horizon) < 0 })
 		if older >= 0 {
 			sorted = sorted[:older]
 		}

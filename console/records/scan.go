@@ -80,7 +80,8 @@ func (s *search) giveUp(ctx context.Context, partition int32, cause error) {
 func (s *search) passOver(got fetched, from, to int64) {
 	doubts := slices.DeleteFunc(got.undecided, func(u undecided) bool { return u.offset >= to })
 	if len(doubts) > 0 {
-		first := fmt.Sprintf("partition %d, offset %d: %s", got.scanned.first.partition, doubts[0].offset, doubts[0].cause)
+		first := fmt.Sprintf("partition %d, offset %d: %s",
+			got.scanned.first.partition, doubts[0].offset, doubts[0].cause)
 		if !s.Partial {
 			s.fail(UndecidedError{first})
 			return

@@ -48,15 +48,16 @@ func (b *tab) clickDuring(element string, meanwhile func()) {
 
 // labeled returns an expression for the first visible button with a label.
 func labeled(label string) string {
-	return fmt.Sprintf(`[...document.querySelectorAll('button')].find((e) => e.checkVisibility() && e.textContent === %q)`,
-		label)
+	return fmt.Sprintf(`[...document.querySelectorAll('button')]
+		.find((e) => e.checkVisibility() && e.textContent === %q)`, label)
 }
 
 // seeKeys waits until the table of messages starts with some keys.
 func (b *tab) seeKeys(keys string) {
 	b.t.Helper()
 	b.until("the keys "+keys, fmt.Sprintf(
-		`[...document.querySelectorAll('.record td.key')].map((e) => e.textContent + ' ').join('').startsWith(%q)`, keys+" "))
+		`[...document.querySelectorAll('.record td.key')]
+			.map((e) => e.textContent + ' ').join('').startsWith(%q)`, keys+" "))
 }
 
 // exporter returns a function that exports the search as JSON lines, and returns the keys in the file.
@@ -118,7 +119,9 @@ func (l *ledger) numbered(topic string, partitions, from, to int) {
 // TestBrowse checks that the Messages tab and its exports show what the user asked for, or say why not.
 func TestBrowse(t *testing.T) {
 	n := node.Start(t, node.Options{})
-	registry := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	registry := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		panic(http.ErrAbortHandler)
+	}))
 	defer registry.Close()
 	settings := append(quickConsole(), "schema.registry.url="+registry.URL)
 	l := newLedger(t, n.Kafka, node.Service(t, "console", n.Kafka, settings...))
@@ -138,7 +141,8 @@ func TestBrowse(t *testing.T) {
 	b.seeKeys("3599 3598 3597")
 	b.until("records first, and plain offsets", `((row) => row.getBoundingClientRect().top < 300 &&
 		row.cells[2].textContent === '1199')(document.querySelector('.record tbody tr'))`)
-	b.until("an icon for each page", `[...document.querySelectorAll('nav a.item')].every((e) => e.querySelector('svg *'))`)
+	b.until("an icon for each page",
+		`[...document.querySelectorAll('nav a.item')].every((e) => e.querySelector('svg *'))`)
 	b.screenshot("browse")
 	b.press("Oldest")
 	b.seeKeys("0 1 2 3 4")
@@ -156,7 +160,8 @@ func TestBrowse(t *testing.T) {
 	b.visit("topics", "avro")
 	b.fill("Filter", "value.total > 1")
 	b.press("Search")
-	b.see("cannot be evaluated for 1 message, so matches may be missing. The first is in partition 0, offset 0: the Schema")
+	b.see("cannot be evaluated for 1 message, so matches may be missing.")
+	b.see("The first is in partition 0, offset 0: the Schema Registry does not respond.")
 	b.press("Save or export")
 	b.press("Export as CSV")
 	b.see("Nothing was exported: cannot evaluate the filter")
@@ -174,15 +179,16 @@ func TestBrowse(t *testing.T) {
 	b.see("1 hour 30 min")
 	b.checkFormats()
 	b.checkRefreshIsStill()
+	b.checkResultsAreStill()
 	b.checkTailIsStill(l, export)
 	b.checkNoErrors()
 }
 
 func (b *tab) checkFormats() {
 	for call, want := range map[string]string{
-		"retention('90061001')": "25 hours 1 min 1 s 1 ms", "retention('604800000')": "7 days", "duration(1999)": "1.9 s",
-		"duration(215999999)": "2 days 11 hours", "duration(0)": "0 s", "rate(0.991)": "0.99", "rate(12.34)": "12",
-		"bytes(999999)": "1 MB", "offset(1234567)": "1234567",
+		"retention('90061001')": "25 hours 1 min 1 s 1 ms", "retention('604800000')": "7 days",
+		"duration(1999)": "1.9 s", "duration(215999999)": "2 days 11 hours", "duration(0)": "0 s",
+		"rate(0.991)": "0.99", "rate(12.34)": "12", "bytes(999999)": "1 MB", "offset(1234567)": "1234567",
 	} {
 		script := "import('/format.js').then((format) => format." + call + ")"
 		got, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
@@ -210,12 +216,32 @@ func (b *tab) checkRefreshIsStill() {
 	b.clickDuring(labeled("Streamed"), func() { b.until("an update", "(redraw(), true)") })
 	b.until("both clicks", "clicks === 2")
 	b.see("load 2")
-	b.until("use the view", `(document.querySelector('details').open = true, document.querySelector('.table').scrollLeft = 70,
+	b.until("use the view", `(document.querySelector('details').open = true,
+		document.querySelector('.table').scrollLeft = 70,
 		((text) => getSelection().setBaseAndExtent(text, 0, text, 5))(document.querySelector('#name').firstChild),
 		polled.refresh(), true)`)
 	b.see("load 3")
 	b.until("the same state", `document.querySelector('details').open &&
 		document.querySelector('.table').scrollLeft === 70 && String(getSelection()) === 'order'`)
+}
+
+// checkResultsAreStill adds rows to the result of a push query while the user reads earlier ones.
+func (b *tab) checkResultsAreStill() {
+	b.do(chromedp.Evaluate[chromedp.Void](`(async () => {
+		const { resultTable } = await import('/sql-results.js');
+		window.result = resultTable({ columns: ['N'], live: true });
+		document.querySelector('#main').className = 'sql-results';
+		document.querySelector('#main').replaceChildren(result.box);
+		window.place = result.box.querySelector('button').getBoundingClientRect().top;
+		for (let i = 0; i < 100; i++) result.add(['row' + i], false);
+	})()`, chromedp.EvalAwaitPromise))
+	b.see("100 rows")
+	b.until("scroll down", `(document.querySelector('.table').scrollTop = 50, result.add(['late'], false), true)`)
+	b.see("101 rows; paused while you read")
+	b.until("the same rows and buttons", `document.querySelector('td').textContent === 'row99' &&
+		place === result.box.querySelector('button').getBoundingClientRect().top`)
+	b.until("scroll up", `(document.querySelector('.table').scrollTop = 0, true)`)
+	b.see("late")
 }
 
 func (b *tab) checkTailIsStill(l *ledger, export func() string) {
@@ -262,7 +288,9 @@ func TestTailSurvivesRestarts(t *testing.T) {
 		return console
 	}
 	console := start()
-	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target.Load()) }})
+	proxy := httptest.NewServer(&httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target.Load()) },
+	})
 	t.Cleanup(proxy.Close)
 	l := newLedger(t, cluster.Seeds(), proxy.URL)
 	_, err := l.admin.CreateTopic(t.Context(), 3, 1, map[string]*string{"retention.ms": new("-1")}, "tail")
@@ -296,7 +324,8 @@ func TestTailSurvivesRestarts(t *testing.T) {
 	b.see("Waiting for messages. 8 received.")
 	b.seeKeys("10 9 8 7 6 5 4 3")
 
-	b.do(chromedp.Evaluate[chromedp.Void](`window.old = true; setTimeout(() => dispatchEvent(new Event('signed-out'))); void 0`))
+	b.do(chromedp.Evaluate[chromedp.Void](
+		`window.old = true; setTimeout(() => dispatchEvent(new Event('signed-out'))); void 0`))
 	b.until("the reload after the end of a session", "!window.old")
 	b.seeKeys("10 9 8 7 6 5 4 3")
 

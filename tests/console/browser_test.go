@@ -165,7 +165,8 @@ func (b *tab) fill(label, text string) {
 	b.until("fill "+label, fmt.Sprintf(`(() => {
 		const within = document.querySelector('dialog[open]') ?? document;
 		const field = [...within.querySelectorAll('input, textarea, select')].find((e) => e.checkVisibility() && (e.closest('label')?.textContent.startsWith(%q) || [e.ariaLabel, e.dataset.property].includes(%q)));
-		if (!field) return (%[4]s)([...within.querySelectorAll('.folded select')].find((e) => e.parentNode.textContent.startsWith(%[1]q)));
+		if (!field) return (%[4]s)([...within.querySelectorAll('.folded select')]
+			.find((e) => e.parentNode.textContent.startsWith(%[1]q)));
 		field.value = %[3]q;
 		field.dispatchEvent(new Event('input', {bubbles: true}));
 		field.dispatchEvent(new Event('change', {bubbles: true}));

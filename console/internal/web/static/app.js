@@ -15,7 +15,8 @@ import { preferZone, selectZone, zone, zoneChoices, zoneOf } from './zone.js';
 /**
  * The pages, keyed by path segment. On small screens, those with `overflow` move into the More menu.
  * The navigation omits a page if the user lacks a permission in `needs`, unless the user may read its `probe`.
- * @type {Record<string, {name: string, overflow?: boolean, needs?: string[], probe?: string, load: () => Promise<{show: (c: Context) => Child}>}>}
+ * @type {Record<string, {name: string, overflow?: boolean, needs?: string[], probe?: string,
+ *   load: () => Promise<{show: (c: Context) => Child}>}>}
  */
 const pages = {
   overview: { name: 'Overview', needs: ['cluster:describe'], load: () => import('./overview.js') },

@@ -53,8 +53,10 @@ export function messages(c, topic) {
   const table = new MessageTable(c, (m) => details(c, path, m, redrive.buttonFor(m))), results = table.element;
   const filter = h('input', { class: 'grow mono', value: params.q, 'aria-label': 'Filter', placeholder: 'Search text, or a filter: value.total > 500 and key startswith "cz-"', spellcheck: 'false' });
   const position = h('input', { type: toInput(params.at) ? 'datetime-local' : 'text', value: toInput(params.at) || params.at, 'aria-label': 'Timestamp or offset', hidden: !['time', 'offset'].includes(params.from) });
-  const partition = h('input', { type: 'number', min: 0, value: params.partition, placeholder: 'All partitions', 'aria-label': 'Partition', class: 'narrow' });
-  partition.addEventListener('change', () => run());
+  const partition = h('input', {
+    type: 'number', min: 0, value: params.partition, placeholder: 'All partitions', 'aria-label': 'Partition',
+    class: 'narrow', onchange: () => run(),
+  });
   const start = h('div', { class: 'seg', role: 'group', 'aria-label': 'Start position' }, startPositions.map(([id, label]) => h('button', {
     type: 'button',
     'aria-pressed': String(id === params.from),
@@ -317,7 +319,8 @@ function details(c, path, message, redriveButton) {
     m.headers?.length ? [h('h2', null, 'Headers'), h('dl', { class: 'mono' }, m.headers.map(([name, text], i) => [
       h('dt', null, name), h('dd', null, oneLine({ form: m.headerForms?.[i] ?? 'text', text, display: m.headerDisplays?.[i] }, Infinity)),
     ]))] : null,
-    h('small', null, `Partition ${m.partition}, offset ${m.offset}, ${bytes(m.size)}${m.masked ? ', contains masked fields' : ''}`),
+    h('small', null, `Partition ${m.partition}, offset ${m.offset}, ${bytes(m.size)}`,
+      m.masked && ', contains masked fields'),
     h('div', { class: 'tools' },
       m.key.cut || m.value.cut ? asyncButton('Show full message', async () => show(await loadInFull())) : null,
       !c.may('topic:write') || m.masked ? null : asyncButton('Edit and resend', async () => produce(c, path, await loadInFull())),

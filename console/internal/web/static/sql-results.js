@@ -28,7 +28,8 @@ export function resultTable({ columns, types = [], live, keyed, key = [] }) {
   };
   /** @param {{cells: SqlRow, deleted: boolean}} of */
   const row = ({ cells, deleted }) => h('tr', null, cells.map((cell, i) => (
-    h('td', { class: classes[i] ?? ((cell?.length ?? 0) > unwrappedMax ? 'long' : null) }, content(cell, i, deleted)))));
+    h('td', { class: classes[i] ?? ((cell?.length ?? 0) > unwrappedMax ? 'long' : null) },
+      content(cell, i, deleted)))));
   /** @returns {number} */
   const drawSoon = () => (timer ||= setTimeout(() => afterClick().then(draw), redrawMs));
   const draw = () => {
@@ -61,7 +62,8 @@ export function resultTable({ columns, types = [], live, keyed, key = [] }) {
   const table = {
     box: h('div', null, h('div', { class: 'sql-summary' }, summary, // Below the table, new rows would move the buttons.
       button('Export as CSV', () => download(fileName() + '.csv', 'text/csv', toCSV(result())), { class: 'plain' }),
-      button('Export as JSON', () => download(fileName() + '.json', 'application/json', toJSON(result())), { class: 'plain' })),
+      button('Export as JSON', () => download(fileName() + '.json', 'application/json', toJSON(result())),
+        { class: 'plain' })),
     scroller),
     /** @param {SqlRow} cells @param {boolean} deleted */
     add(cells, deleted) {

@@ -5,7 +5,9 @@
 import { resourceAcls } from './acls.js';
 import { chart } from './charts.js';
 import { configTable } from './configs.js';
-import { asyncButton, breakable, button, confirmByName, dialog, errorMessage, field, form, h, render, toast } from './dom.js';
+import {
+  asyncButton, breakable, button, confirmByName, dialog, errorMessage, field, form, h, render, toast,
+} from './dom.js';
 import { ago, bytes, count, messageCount, number, offset, rate, timeLag } from './format.js';
 import { importFile } from './import.js';
 import { empty, link, navigate, poll, table } from './page.js';
