@@ -4,7 +4,7 @@
 /** @import { Backups, BackupStatus, BackupUpdate, RestorePoint } from './types.js' */
 import { stream } from './api.js';
 import { asyncButton, button, dialog, errorMessage, field, h, render } from './dom.js';
-import { ago, bytes, count, duration, time } from './format.js';
+import { ago, bytes, count, duration, exactDuration, time } from './format.js';
 import { apiUrl, empty, pager, poll, table, updateQuery } from './page.js';
 import { figure } from './summary.js';
 
@@ -47,8 +47,8 @@ const defects = (point, missing) => [
 /** @param {BackupStatus} s */
 const policy = (s) => h('div', { class: 'grid' },
   figure('Newest whole backup', s.ageMs < 0 ? 'none' : duration(s.ageMs), s.ageMs < 0 ? `${bytes(s.uploadedBytes)} uploaded` : 'ago'),
-  figure('Interval', duration(s.intervalMs), `coordinated by broker ${s.coordinator}`),
-  figure('Retention', s.retentionMs ? duration(s.retentionMs) : 'unknown', 'of restore points'),
+  figure('Interval', exactDuration(s.intervalMs), `coordinated by broker ${s.coordinator}`),
+  figure('Retention', s.retentionMs ? exactDuration(s.retentionMs) : 'unknown', 'of restore points'),
   figure('Last verification', s.verifyError ? 'failed' : s.verifiedMs ? 'passed' : 'none', s.verifiedMs ? ago(s.verifiedMs) : ''));
 
 /** @param {RestorePoint} p */

@@ -3,7 +3,7 @@
 /** @import { Context } from './page.js' */
 /** @import { Group, Queue } from './types.js' */
 import { errorMessage, h } from './dom.js';
-import { duration, number } from './format.js';
+import { exactDuration, number } from './format.js';
 import { link, table } from './page.js';
 import { figure } from './summary.js';
 
@@ -26,7 +26,7 @@ export async function loadQueue(c, name) {
 /** @param {Context} c @param {Group} g @param {Queue} queue @returns {Child} */
 export function queueSummary(c, { inFlight, members }, { configs, deadLetters, error }) {
   const lockMs = configs['share.record.lock.duration.ms'], limit = configs['share.delivery.count.limit'], topic = configs['errors.deadletterqueue.topic.name'];
-  const locked = lockMs ? `locked for up to ${duration(Number(lockMs))}` : 'locked by members';
+  const locked = lockMs ? `locked for up to ${exactDuration(Number(lockMs))}` : 'locked by members';
   return [
     error ? h('p', { class: 'note wrap' }, `Cannot show the configuration: ${error}`) : null,
     topic && deadLetters === undefined ? h('p', { class: 'note wrap' }, `The dead-letter topic ${topic} does not exist yet, or you are not authorized to describe it.`) : null,

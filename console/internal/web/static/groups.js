@@ -5,7 +5,7 @@ import { resourceAcls } from './acls.js';
 import { chart, durationSteps, sparkline } from './charts.js';
 import { configTable } from './configs.js';
 import { asyncButton, breakable, button, confirmByName, dangerous, dialog, errorMessage, field, form, h, render, select } from './dom.js';
-import { count, duration, messageCount, number, rate, timeLag } from './format.js';
+import { count, duration, messageCount, number, offset, rate, timeLag } from './format.js';
 import { loadQueue, queueSummary, topology } from './group-types.js';
 import { empty, link, list, navigate, pager, poll, table } from './page.js';
 import { tabs } from './summary.js';
@@ -106,8 +106,8 @@ function offsetTable(c, g) {
       h('a', { href: link(c, 'topics', o.topic), class: 'wrap' }, breakable(o.topic)),
       String(o.partition),
       share ? number(o.inFlight?.acquired ?? -1) : consumer,
-      committed ? number(o.committed) : h('small', null, 'none'),
-      number(o.unknown ? -1 : o.end),
+      committed ? offset(o.committed) : h('small', null, 'none'),
+      offset(o.unknown ? -1 : o.end),
       messageCount(o.unknown ? -1 : o.lag, !committed),
       committed && !o.unknown ? lagBadge(o) : '',
     ];
@@ -207,7 +207,7 @@ async function resetOffsets(c, name) {
             uncommitted ? ` This does not count ${count(uncommitted, 'partition')} without a committed offset, which will also be reset.` : '',
             omitted ? ` ${count(omitted, 'partition')} without a committed offset cannot be shifted.` : ''),
           table(['Topic', { text: 'Partition', class: 'num' }, { text: 'Current offset', class: 'num' }, { text: 'New offset', class: 'num' }],
-            moves.slice(0, previewRowsMax).map((m) => [m.topic, String(m.partition), m.from < 0 ? 'none' : number(m.from), number(m.to)])),
+            moves.slice(0, previewRowsMax).map((m) => [m.topic, String(m.partition), m.from < 0 ? 'none' : String(m.from), String(m.to)])),
           moves.length > previewRowsMax ? h('small', null, `Showing the first ${previewRowsMax} of ${count(moves.length, 'partition')}.`) : null);
       } catch (err) {
         if (id === latest) render(plan, h('p', { class: 'error' }, errorMessage(err)));

@@ -4,7 +4,7 @@
 /** @import { Broker, BrokerPartitions, Brokers, Election, Encryption, Quorum } from './types.js' */
 import { configTable } from './configs.js';
 import { asyncButton, h, toast } from './dom.js';
-import { bytes, count, number, time } from './format.js';
+import { bytes, count, number, offset, time } from './format.js';
 import { brokerTable } from './overview.js';
 import { empty, link, list, pager, poll, table } from './page.js';
 import { performanceCharts } from './performance.js';
@@ -49,7 +49,7 @@ function encryption(keys) {
 /** @param {Quorum} quorum */
 function quorumTable({ members }) {
   return table(['Node', 'Role', { text: 'Log end offset', class: 'num' }, { text: 'Lag', class: 'num' }], members.map((m) => [
-    String(m.id), m.leading ? h('span', { class: 'tag on' }, 'active controller') : m.voter ? 'voter' : 'observer', number(m.logEnd), number(m.lag),
+    String(m.id), m.leading ? h('span', { class: 'tag on' }, 'active controller') : m.voter ? 'voter' : 'observer', offset(m.logEnd), number(m.lag),
   ]), { label: 'Metadata quorum' });
 }
 
