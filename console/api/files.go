@@ -63,7 +63,8 @@ func (a *API) exportRecords(r *request, out *lines) error {
 		err = badRequest(tooMany)
 	}
 	if err != nil { // abort the connection, so that a partial file does not look complete
-		_ = out.object(map[string]string{"error": errorText(err)}) // for a client that keeps the partial file
+		// A client that keeps the partial file finds the cause in its last line.
+		_ = out.object(map[string]string{"error": errorText(searchError(reader, err))})
 		panic(http.ErrAbortHandler)
 	}
 	return nil

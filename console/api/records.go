@@ -92,7 +92,7 @@ func (a *API) query(r *request, reader *records.Reader) (q records.Query, err er
 	return q, searchError(reader, err)
 }
 
-// searchError gives a status to the errors that a repeated search would have too.
+// searchError gives a status to the errors of a search, whose messages already have a cause and a remedy.
 func searchError(reader *records.Reader, err error) error {
 	_, undecided := errors.AsType[records.UndecidedError](err)
 	switch {
@@ -101,6 +101,8 @@ func searchError(reader *records.Reader, err error) error {
 			fmt.Sprintf("topic %q does not exist, or you are not authorized to describe it", reader.Topic)}
 	case errors.Is(err, records.ErrRecreated):
 		return httpError{http.StatusConflict, err.Error()}
+	case errors.As(err, new(records.UnreadError)):
+		return httpError{http.StatusServiceUnavailable, err.Error()}
 	case undecided, errors.Is(err, records.ErrPosition):
 		return badRequest(err.Error())
 	}

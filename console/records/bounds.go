@@ -161,7 +161,7 @@ func (r *Reader) omit(ctx context.Context, partition int32, cause error) error {
 		return cmp.Or(ctx.Err(), cause)
 	}
 	if !r.Partial {
-		return unreadError{partition, cause}
+		return UnreadError{partition, cause}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -83,7 +83,7 @@ func (r *Reader) Between(ctx context.Context, first, last string) ([]Range, erro
 		if part.From < 0 {
 			at := r.listOffsets(ctx, []Range{part}, -part.From, false)[part.Partition]
 			if at.err != nil {
-				return nil, unreadError{part.Partition, at.err}
+				return nil, UnreadError{part.Partition, at.err}
 			}
 			part.From = at.offset
 		}

@@ -22,18 +22,18 @@ type Unread struct {
 	Cause      string  `json:"cause"`
 }
 
-// unreadError ends a search that must not omit a partition.
-type unreadError struct {
+// UnreadError ends a search that must not omit a partition.
+type UnreadError struct {
 	partition int32
 	cause     error
 }
 
-func (e unreadError) Error() string {
+func (e UnreadError) Error() string {
 	return fmt.Sprintf("cannot read partition %d: %s; try again later, or select a different partition",
 		e.partition, causeOf(e.cause))
 }
 
-func (e unreadError) Unwrap() error { return e.cause }
+func (e UnreadError) Unwrap() error { return e.cause }
 
 // concernsTopic reports whether an error applies to all partitions, and does not pass.
 func concernsTopic(err error) bool {
@@ -58,6 +58,10 @@ func causeOf(err error) string {
 		return "the leader cannot read its log directory or its object store"
 	case errors.Is(err, context.DeadlineExceeded), isDisconnect(err):
 		return "the broker does not respond"
+	}
+	code, ok := errors.AsType[*kerr.Error](err)
+	if ok {
+		return "the broker has rejected the request (" + code.Message + ")"
 	}
 	return err.Error()
 }

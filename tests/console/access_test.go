@@ -62,7 +62,8 @@ func TestUsersAndPermissions(t *testing.T) {
 	b.visit("topics", "orders")
 	b.see("No messages.")
 	b.offers(".tabs a:not(:has(.tag))", "Messages", "Producers", "Validation", "Data flow")
-	b.until("no change", `!/Produce message|Import|Delete|Add partitions|Change/.test(document.body.innerText)`)
+	b.until("no change",
+		`!/Produce message|Topic actions|Import|Delete|Add partitions|Change/.test(document.body.innerText)`)
 	b.visit("topics", "invoices")
 	b.see("In-sync replicas")
 	b.press("Topic actions")

@@ -24,32 +24,16 @@ import (
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
-// clickDuring holds the mouse button on an element while meanwhile runs, and for at least 100 ms.
-func (b *tab) clickDuring(element string, meanwhile func()) {
+// clickDuring holds the mouse button on an element while meanwhile runs.
+func (b *tab) clickDuring(text string, meanwhile func()) {
 	b.t.Helper()
-	b.until("show "+element, element+".checkVisibility()")
-	at, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]float64](
-		`((r) => [r.x + r.width / 2, r.y + r.height / 2])(`+element+`.getBoundingClientRect())`))
-	if err != nil {
-		b.fail(err)
-	}
-	send := func(event input.DispatchMouseEventParams) {
-		event.X, event.Y, event.Button, event.ClickCount = at[0], at[1], "left", 1
-		_, err := chromedp.Call(b.ctx, input.DispatchMouseEvent, event)
-		if err != nil {
-			b.fail(err)
-		}
-	}
-	send(input.DispatchMouseEventParams{Type: "mousePressed"})
+	spot := b.locate(text)
+	event := input.DispatchMouseEventParams{Type: "mousePressed", X: spot[0], Y: spot[1], Button: "left", ClickCount: 1}
+	b.sendMouse(event)
 	meanwhile()
-	b.do(chromedp.Evaluate[chromedp.Void](`new Promise((done) => setTimeout(done, 100))`, chromedp.EvalAwaitPromise))
-	send(input.DispatchMouseEventParams{Type: "mouseReleased"})
-}
-
-// labeled returns an expression for the first visible button with a label.
-func labeled(label string) string {
-	return fmt.Sprintf(`[...document.querySelectorAll('button')]
-		.find((e) => e.checkVisibility() && e.textContent === %q)`, label)
+	b.hold()
+	event.Type = "mouseReleased"
+	b.sendMouse(event)
 }
 
 // seeKeys waits until the table of messages starts with some keys.
@@ -79,8 +63,8 @@ func (b *tab) exporter() func() string {
 	}
 	return func() string {
 		b.t.Helper()
-		b.press("Save or export")
-		b.press("Export as JSON lines")
+		b.click("Save or export")
+		b.click("Export as JSON lines")
 		var text []byte
 		select {
 		case name := <-done:
@@ -144,7 +128,7 @@ func TestBrowse(t *testing.T) {
 	b.until("an icon for each page",
 		`[...document.querySelectorAll('nav a.item')].every((e) => e.querySelector('svg *'))`)
 	b.screenshot("browse")
-	b.press("Oldest")
+	b.click("Oldest")
 	b.seeKeys("0 1 2 3 4")
 	b.fill("Filter", `value."Order total" > 3595`)
 	got := export()
@@ -153,26 +137,26 @@ func TestBrowse(t *testing.T) {
 	}
 	b.seeKeys(got)
 	b.fill("Filter", `value."Order total" > 1,000`)
-	b.press("Save or export")
-	b.press("Export as CSV")
+	b.click("Save or export")
+	b.click("Export as CSV")
 	b.see(`Nothing was exported: "1,000" at character 23 is not a plain number`)
 
 	b.visit("topics", "avro")
 	b.fill("Filter", "value.total > 1")
-	b.press("Search")
+	b.click("Search")
 	b.see("cannot be evaluated for 1 message, so matches may be missing.")
 	b.see("The first is in partition 0, offset 0: the Schema Registry does not respond.")
-	b.press("Save or export")
-	b.press("Export as CSV")
+	b.click("Save or export")
+	b.click("Export as CSV")
 	b.see("Nothing was exported: cannot evaluate the filter")
-	b.press("Options")
-	b.press("Topic actions")
+	b.click("Options")
+	b.click("Topic actions")
 	b.screenshot("undecided")
 
 	b.visit("topics", "large")
 	b.openRecord()
 	b.until("a clipboard", `(navigator.clipboard.writeText = async (text) => (window.copied = text), true)`)
-	b.press("Copy as JSON")
+	b.click("Copy as JSON")
 	b.until("the whole value", `JSON.parse(copied).value.text.endsWith('xend')`)
 
 	b.visit("topics")
@@ -212,8 +196,8 @@ func (b *tab) checkRefreshIsStill() {
 		redraw();
 		render(document.querySelector('#main'), streamed, polled.box);
 	})()`, chromedp.EvalAwaitPromise))
-	b.clickDuring(labeled("Polled"), func() { b.until("a refresh", "(polled.refresh(), true)") })
-	b.clickDuring(labeled("Streamed"), func() { b.until("an update", "(redraw(), true)") })
+	b.clickDuring("Polled", func() { b.until("a refresh", "(polled.refresh(), true)") })
+	b.clickDuring("Streamed", func() { b.until("an update", "(redraw(), true)") })
 	b.until("both clicks", "clicks === 2")
 	b.see("load 2")
 	b.until("use the view", `(document.querySelector('details').open = true,
@@ -247,11 +231,11 @@ func (b *tab) checkResultsAreStill() {
 func (b *tab) checkTailIsStill(l *ledger, export func() string) {
 	l.numbered("tail", 3, 0, 3)
 	b.visit("topics", "tail")
-	b.press("Live")
+	b.click("Live")
 	b.see("Waiting for messages.")
 	l.numbered("tail", 3, 3, 7)
 	b.seeKeys("6 5 4 3")
-	b.clickDuring(labeled("Stop"), func() {
+	b.clickDuring("Stop", func() {
 		l.numbered("tail", 3, 7, 8)
 		b.see("5 received")
 	})
@@ -261,7 +245,7 @@ func (b *tab) checkTailIsStill(l *ledger, export func() string) {
 	if got != "3 4 5 6 7" {
 		l.Errorf("the export of a tail has %s", got)
 	}
-	b.clickDuring(labeled("Resume"), func() {})
+	b.click("Resume")
 	b.seeKeys("8 7 6 5 4 3")
 	b.openRecord()
 	b.until("its place", `window.place = document.querySelector('tr.open').getBoundingClientRect().top`)
@@ -269,7 +253,7 @@ func (b *tab) checkTailIsStill(l *ledger, export func() string) {
 	b.see("3,000 received, paused while you read.")
 	b.until("the same place", `place === document.querySelector('tr.open').getBoundingClientRect().top`)
 	b.screenshot("paused")
-	b.press("Show new messages")
+	b.click("Show new messages")
 	b.see("3,000 received, showing the latest 2,000.")
 }
 
@@ -298,7 +282,7 @@ func TestTailSurvivesRestarts(t *testing.T) {
 	l.numbered("tail", 3, 0, 3)
 	b := open(t, proxy.URL)
 	b.visit("topics", "tail")
-	b.press("Live")
+	b.click("Live")
 	b.see("Waiting for messages.")
 	l.numbered("tail", 3, 3, 6)
 	b.seeKeys("5 4 3")

@@ -101,6 +101,7 @@ func (b *tab) inspectTopics(l *ledger) {
 		call(l.T, l.console, "POST", "/access", `{"principal":"eve","resource":"topic","name":"`+name+`","pattern":"literal","operation":"read","permission":"deny"}`)
 	}
 	b.visit("topics", "shop.tiered", "acls")
+	b.press("Topic actions")
 	for _, text := range []string{"tenant shop", "in the store", "<i>alice</i>", "(prefixed)", "(wildcard)", "Delete topic"} {
 		b.see(text)
 	}
@@ -110,6 +111,7 @@ func (b *tab) inspectTopics(l *ledger) {
 	b.visit("topics", "mirrored")
 	b.see("read-only mirror: following")
 	b.visit("topics", "_moldau-mirror", "partitions")
+	b.press("Topic actions")
 	b.see("Change replication factor")
 	b.until("no deletion", `!document.body.innerText.includes('Delete')`)
 }

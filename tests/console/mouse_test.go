@@ -43,11 +43,12 @@ func (b *tab) locate(text string) [2]float64 {
 		const within = [...document.querySelectorAll('dialog[open]')].at(-1) ?? document;
 		const found = [...within.querySelectorAll('button, a, tr')]
 			.find((e) => e.checkVisibility() && !e.disabled && e.textContent.trim().startsWith(%q));
+		if (!found) return (%s)([...within.querySelectorAll('button')].find((e) => e.textContent.startsWith(%[1]q)));
 		found.scrollIntoView({block: 'nearest'});
 		const box = found.getBoundingClientRect();
 		window.spot = [box.x + box.width / 2, box.y + box.height / 2];
 		return found.contains(document.elementFromPoint(...window.spot));
-	})()`, text))
+	})()`, text, unfold))
 	return evaluate[[2]float64](b, "window.spot")
 }
 
