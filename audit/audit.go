@@ -30,6 +30,8 @@ type Entry struct {
 	Error string `json:"error,omitempty"`
 	// Settings lists the names of the changed properties, separated by commas.
 	Settings string `json:"settings,omitempty"`
+	// Values has a line for each changed property with its new value, except for secrets. See Assignment.
+	Values string `json:"values,omitempty"`
 	// Groups lists the principal's user groups, separated by semicolons.
 	Groups string `json:"groups,omitempty"`
 	// Count is the number of occurrences since the previous identical line.

@@ -96,8 +96,7 @@ func changed(req kmsg.Request, resp kmsg.Response) (out []auditResource) {
 // settingsMax is the maximum size in bytes of the property list in an audit entry.
 const settingsMax = 1000
 
-// configured returns the audit resource for a configuration change. It omits the values, which may
-// be passwords.
+// configured returns the audit resource for a configuration change. addValues adds the values.
 func configured[C any](t kmsg.ConfigResourceType, name string, configs []C, nameOf func(C) string) auditResource {
 	a := auditResource{kind: t.String(), name: name}
 	switch t {

@@ -23,6 +23,7 @@ type auditResource struct {
 	// settings lists the properties that the request changes. err is the error if the change
 	// failed.
 	settings string
+	values   string // as in audit.Entry
 	err      kafka.ErrorCode
 }
 
@@ -55,6 +56,7 @@ func (r *Permissions) AuditChange(req kmsg.Request, resp kmsg.Response) {
 		return
 	}
 	on := changed(req, resp)
+	addValues(req, on)
 	if len(on) == 0 {
 		on = r.trail.allowed
 	}
@@ -86,7 +88,7 @@ func (r *Permissions) AuditRestore(topic, as, point string) {
 
 func (n *auditTrail) log(who acl.Caller, request string, a auditResource, allowed bool) {
 	e := audit.Entry{Principal: who.Principal.String(), Host: who.Host, Request: request, Resource: a.kind, Name: a.name, Allowed: allowed, Settings: a.settings}
-	e.Groups = who.Groups.String()
+	e.Groups, e.Values = who.Groups.String(), a.values
 	if a.err != kafka.ErrNone {
 		e.Error = a.err.Name()
 	}
