@@ -72,6 +72,8 @@ type Definition struct {
 	HeapHeadroom int64
 	// CallerOptions are added to the Kafka client of each authenticated caller.
 	CallerOptions []kgo.Opt
+	// WrapDial, if not nil, wraps the function that opens the service's connections.
+	WrapDial func(dialFunc) dialFunc
 	// Rights returns the ACLs, without a principal, that the service's user needs on a cluster with
 	// an authorizer. It is nil if the service needs none.
 	Rights func(*Settings) []acl.Rule
@@ -126,3 +128,5 @@ type Edges struct {
 	// Profiler is nil unless the process is profiled continuously.
 	Profiler Profiler
 }
+
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)

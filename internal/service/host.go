@@ -75,6 +75,9 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 		clients: &clients{}, once: new(sync.Once), firstReady: make(chan struct{}), startMs: edges.Clock.Wall(), counters: &counters{},
 		masks: new(atomic.Pointer[[]healthapi.Mask]), rejections: &rejections{},
 	}
+	if def.WrapDial != nil {
+		h.Dial = def.WrapDial(h.Dial)
+	}
 	h.Decompressor = fetchlimit.NewDecompressor(h.Memory)
 	bootstrap, err := settings.bootstrap()
 	if err != nil {
