@@ -97,7 +97,10 @@ func totals(s worker.Stats) map[string]int64 {
 	for _, n := range s.Skipped {
 		skipped += n
 	}
-	return map[string]int64{"records_per_second": s.Records, "skipped_per_second": skipped, "dead_letters_per_second": s.DeadLetters, "retries_per_second": s.Retries}
+	return map[string]int64{
+		"records_per_second": s.Records, "skipped_per_second": skipped, "dropped_per_second": s.Skipped[worker.SkipError],
+		"dead_letters_per_second": s.DeadLetters, "retries_per_second": s.Retries,
+	}
 }
 
 // expire drops the points before a time, and reports whether none remain.
