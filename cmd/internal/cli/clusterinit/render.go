@@ -270,6 +270,9 @@ func (r renderer) serverProperties(h host) string {
 	t.line("moldau.first.user=%s", adminUser)
 	t.line("moldau.first.user.password=%s", secretRef("admin.password"))
 	t.line("moldau.audit.file=%s/audit.jsonl", logs)
+	if h.isBroker() {
+		t.line("moldau.audit.topic=_moldau-audit")
+	}
 
 	t.line("\n# Metrics need the token. Profiles and other diagnostics are served only to this host.")
 	t.line("moldau.http.listen=%s:%d", r.bindHost(h), httpPort)
