@@ -29,6 +29,9 @@ func Build(f *Facts) *Graph {
 		b.addMirror(m)
 	}
 	b.addGroups()
+	for _, n := range b.sorted {
+		b.markProgress(n)
+	}
 	slices.SortFunc(b.sorted, worstFirst)
 	for _, n := range b.sorted {
 		slices.SortFunc(n.links, func(x, y link) int { return cmp.Or(worstFirst(x.other, y.other), cmp.Compare(x.Role, y.Role)) })

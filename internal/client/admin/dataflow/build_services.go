@@ -22,6 +22,7 @@ func (c *connector) isSink() bool {
 func (b builder) addConnector(c connector) {
 	n := b.add("connector:"+c.name, KindSource, c.name)
 	n.Health, n.State, n.Error = connectorState(c.Status)
+	b.markRejections(n, &c)
 	property := func(name string) string {
 		value := strings.TrimSpace(c.Info.Config[name])
 		if strings.Contains(value, "${") {
@@ -39,7 +40,11 @@ func (b builder) addConnector(c connector) {
 		if err := b.connectMatching(n, property("topics.regex")); err != nil {
 			n.Incomplete = "cannot evaluate topics.regex"
 		}
-		b.connect(n, DeadLetters, property(deadLetterProperty), nil)
+		n.mayStartAtEnd = cmp.Or(property("consumer.override.auto.offset.reset"), "earliest") != "earliest"
+		tolerance := cmp.Or(strings.TrimSpace(c.Info.Config["errors.tolerance"]), "none")
+		if !strings.EqualFold(tolerance, "none") { // otherwise an error fails the task
+			b.connect(n, DeadLetters, property(deadLetterProperty), nil)
+		}
 		return
 	}
 	for _, topic := range c.active {
@@ -114,12 +119,15 @@ func (b builder) addQueries() {
 	}
 	for _, q := range b.facts.catalog.Queries {
 		n := b.add("query:"+q.ID, KindQuery, q.ID)
-		n.Health, n.State = queryState(q)
 		var newest int64
 		for _, e := range q.Errors {
 			if e.Timestamp >= newest {
 				newest, n.Error = e.Timestamp, e.ErrorMessage
 			}
+		}
+		n.Health, n.State = queryState(q, newest, b.facts.nowMs)
+		if n.Health == OK {
+			n.Error = ""
 		}
 		b.nodes[groupID(q.Group)] = n
 		for _, name := range q.Sources {
@@ -130,20 +138,6 @@ func (b builder) addQueries() {
 		}
 		b.connect(n, DeadLetters, q.DeadLetters, nil)
 	}
-}
-
-func queryState(q query) (Health, string) {
-	switch errors := q.Stats.ProcessingErrors + q.Stats.Failures; {
-	case q.State == "ERROR":
-		return Failed, "failed"
-	case q.State != "RUNNING":
-		return Idle, strings.ToLower(q.State)
-	case errors == 1:
-		return Warning, "1 error"
-	case errors > 1:
-		return Warning, fmt.Sprint(errors, " errors")
-	}
-	return OK, "running"
 }
 
 func (b builder) addMirror(m mirrorinfo.Status) {

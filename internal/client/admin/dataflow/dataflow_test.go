@@ -56,7 +56,10 @@ func TestConnectors(t *testing.T) {
 	f := withTopics("db.a", "xdb.a", "old")
 	f.connectors = []connector{
 		running("cdc", "source", map[string]string{"topic": "old", "transforms": "route"}, "db.a", "deleted"),
-		running("lake", "sink", map[string]string{"topics.regex": `db\..*`, "consumer.override.group.id": "custom", deadLetterProperty: "dlq"}),
+		running("lake", "sink", map[string]string{
+			"topics.regex": `db\..*`, "consumer.override.group.id": "custom",
+			deadLetterProperty: "dlq", "errors.tolerance": "all",
+		}),
 		running("typo", "unknown", map[string]string{"topics": "xdb.a, absent"}),
 	}
 	f.Groups = []Group{stable("custom", "range", "", "db.a", "old")}
@@ -96,7 +99,9 @@ func TestStreamsApplications(t *testing.T) {
 func TestHiddenAndPromotedTopicsAreOmitted(t *testing.T) {
 	f := withTopics("open", "promoted")
 	f.AllTopics = false
-	f.connectors = []connector{running("sink", "sink", map[string]string{"topics": "open,secret", deadLetterProperty: "secret.dlq"})}
+	f.connectors = []connector{running("sink", "sink", map[string]string{
+		"topics": "open,secret", deadLetterProperty: "secret.dlq", "errors.tolerance": "all",
+	})}
 	f.Groups = []Group{stable("app", streamsinfo.Protocol, `{"topics":{"outputs":["secret"]}}`, "open", "secret")}
 	f.mirrors = []mirrorinfo.Status{{Name: "dr", Lag: mirrorinfo.Lag{State: mirrorinfo.Unattended}, Problems: []string{"secret"}, Topics: []mirrorinfo.TopicStatus{
 		{Topic: "open"},

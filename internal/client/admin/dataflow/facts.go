@@ -15,10 +15,13 @@ type Facts struct {
 	Topics map[string]Topic
 	// AllTopics reports that ACLs hide no topic, so a topic that is not in Topics does not exist.
 	AllTopics bool
+	// AllGroups reports that a group that is not in Groups has no committed offsets. It requires Topic.Records.
+	AllGroups bool
 	Groups    []Group
 	Gaps      []Gap
 
 	// Sources.Complete sets the remaining fields.
+	nowMs       int64
 	connectors  []connector
 	catalog     catalog
 	mirrors     []mirrorinfo.Status
@@ -31,6 +34,7 @@ type Topic struct {
 	Partitions int
 	Internal   bool
 	HasRecords bool
+	Records    int64 // -1 if unknown
 	Rate       *float64
 	Offline    bool   // a partition has no leader
 	Problem    string // describes offline or under-replicated partitions
@@ -87,9 +91,11 @@ func (g *Group) Remember(earlier Group) {
 
 type connector struct {
 	connectclient.Entry
-	name      string
-	active    []string // the topics that a source has written
-	activeErr error
+	name         string
+	active       []string // the topics that a source has written
+	activeErr    error
+	history      struct{ Series map[string][]point }
+	lacksHistory bool // the request for the history has failed
 }
 
 // catalog is the response of the SQL server's /moldau/catalog.
@@ -101,7 +107,7 @@ type catalog struct {
 type query struct {
 	ID, State, Group, DeadLetters string
 	Sources, Sinks                []string
-	Stats                         struct{ ProcessingErrors, Failures int64 }
+	Stats                         struct{ ProcessedRecords, ProcessingErrors, Failures int64 }
 	Errors                        []struct {
 		Timestamp    int64
 		ErrorMessage string

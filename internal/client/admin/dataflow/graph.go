@@ -53,6 +53,10 @@ type Lag struct {
 	Records int64 `json:"records"` // -1 if unknown
 	Ms      int64 `json:"ms"`
 	AtLeast bool  `json:"atLeast,omitempty"` // Ms is a lower bound
+	// StalledMs is the longest time for which a partition has had unread records without a commit. Uncommitted is
+	// set if that partition has no committed offset.
+	StalledMs   int64 `json:"-"`
+	Uncommitted bool  `json:"-"`
 }
 
 // Plus returns the lag of two inputs together. Either may be nil.
@@ -63,6 +67,10 @@ func (l *Lag) Plus(other *Lag) *Lag {
 	sum := *l
 	if other.Ms > l.Ms {
 		sum = *other
+	}
+	sum.StalledMs, sum.Uncommitted = l.StalledMs, l.Uncommitted
+	if other.StalledMs > l.StalledMs {
+		sum.StalledMs, sum.Uncommitted = other.StalledMs, other.Uncommitted
 	}
 	sum.Records = l.Records + other.Records
 	if min(l.Records, other.Records) < 0 {
@@ -89,8 +97,9 @@ type Node struct {
 	// Incomplete explains why the node may use more topics than its edges show.
 	Incomplete string `json:"incomplete,omitempty"`
 
-	internal bool
-	links    []link
+	mayStartAtEnd bool // without an offset, the reader may skip the existing records
+	internal      bool
+	links         []link
 }
 
 // Edge is the use of a topic. It points in the direction of the data.

@@ -61,6 +61,7 @@ type Sources struct {
 // Complete adds all other facts to the topics and groups in f. It queries the sources concurrently until
 // ctx is done, and adds a Gap for each one that fails.
 func (s Sources) Complete(ctx context.Context, f *Facts) {
+	f.nowMs = s.Clock.Wall()
 	parts := []struct {
 		what string
 		read func(context.Context, *Facts) error // each sets its own field
@@ -118,12 +119,14 @@ func (s Sources) readConnectors(ctx context.Context, f *Facts) error {
 	for i, name := range slices.Sorted(maps.Keys(entries)) {
 		c := &f.connectors[i]
 		c.name, c.Entry = name, entries[name]
-		if c.isSink() {
-			continue
-		}
 		slots <- struct{}{}
 		all.Go(func() {
-			c.active, c.activeErr = worker.Topics(ctx, name)
+			if !c.isSink() {
+				c.active, c.activeErr = worker.Topics(ctx, name)
+			}
+			path := jsonapi.Path("connectors", name, "metrics")
+			err := s.Connect.Endpoint.Call(ctx, http.MethodGet, path, nil, &c.history)
+			c.lacksHistory = err != nil && jsonapi.StatusOf(err) != http.StatusNotFound // Kafka Connect has none
 			<-slots
 		})
 	}
