@@ -35,6 +35,7 @@ const heapHeadroom = 24 << 20
 
 // Service returns the service definition of the console.
 func Service() service.Definition {
+	gate := &watch.Gate{}
 	return service.Definition{
 		Name: "console", About: "the web console", Port: 8080, Yields: true, HeapHeadroom: heapHeadroom, BodyBytesMax: uploadBytesMax, URLSetting: "moldau.console.url",
 		Settings: []service.Setting{
@@ -61,7 +62,9 @@ func Service() service.Definition {
 			{Name: "moldau.console.balancer.url", Doc: "URL of a balancer of the cluster. If this is not set, the console uses the balancer of its node, if there is one."},
 			{Name: "connect.url", Default: "http://127.0.0.1:8083", Doc: "URL of a Connect worker of the cluster. Leave empty if there is none. If this is not set, the console uses the worker of its node or host."},
 		},
-		Run: run, Check: checkMasks, Rights: requiredACLs, CallerOptions: producerOptions(),
+		Run:   func(ctx context.Context, h *service.Host) error { return run(ctx, h, gate) },
+		Check: checkMasks, Rights: requiredACLs, WrapDial: gate.Wrap,
+		CallerOptions: append(producerOptions(), briefRetries()...),
 	}
 }
 
@@ -81,7 +84,7 @@ func requiredACLs(*service.Settings) []acl.Rule {
 	}
 }
 
-func run(ctx context.Context, h *service.Host) error {
+func run(ctx context.Context, h *service.Host, gate *watch.Gate) error {
 	masks, err := parseMasks(h.Settings.List(masksSetting))
 	if err != nil {
 		return err
@@ -94,7 +97,7 @@ func run(ctx context.Context, h *service.Host) error {
 	if u, err := url.Parse(h.Settings.Text("moldau.console.url")); err == nil && strings.HasPrefix(u.Path+"/", "/api/") {
 		return fmt.Errorf("invalid value %q for setting moldau.console.url: the path must not start with /api", u)
 	}
-	clusters, err := newClusters(h)
+	clusters, err := newClusters(h, gate)
 	if err != nil {
 		return err
 	}
@@ -185,15 +188,24 @@ func newSignIn(h *service.Host) (*signin.Door, error) {
 
 // newClusters returns the cluster of bootstrap.servers, followed by those in
 // moldau.console.clusters.
-func newClusters(h *service.Host) ([]*api.Cluster, error) {
+func newClusters(h *service.Host, gate *watch.Gate) ([]*api.Cluster, error) {
 	add := func(name string, opts ...kgo.Opt) (*api.Cluster, error) {
+		opts = append(opts, kgo.RetryBackoffFn(backoff))
 		client, err := h.Client(append(append(opts, producerOptions()...), kgo.RetryTimeout(10*time.Second), kgo.RecordDeliveryTimeout(30*time.Second))...)
 		if err != nil {
 			return nil, err
 		}
+		polling, err := h.Client(append(briefRetries(), opts...)...) // a poll that hangs must not delay the pages
+		if err != nil {
+			return nil, err
+		}
 		log := h.Logger.With("cluster", name)
-		watcher := watch.New(kadm.NewClient(client), nil, h.Clock, log, h.Settings.Millis("moldau.console.refresh.ms"))
-		watcher.SetClient(client)
+		watcher := watch.New(kadm.NewClient(polling), nil, h.Clock, log, h.Settings.Millis("moldau.console.refresh.ms"))
+		watcher.SetClient(polling)
+		watcher.SetProbes(&watch.Probes{Gate: gate, Connect: func(address string) (*kgo.Client, func(), error) {
+			probe, err := h.Client(kgo.SeedBrokers(address))
+			return probe, func() { h.CloseClient(probe) }, err
+		}})
 		watcher.SetFinder(func(ctx context.Context, from watch.Record) (watch.Unread, error) {
 			return firstUnread(ctx, client, from)
 		})

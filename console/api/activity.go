@@ -1,11 +1,14 @@
 package api
 
 import (
-	"errors"
 	"slices"
+	"strings"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/moldau/moldau/audit"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // activityMax is the maximum number of changes in the activity log.
@@ -18,7 +21,8 @@ type Change struct {
 	Who     string `json:"who"`
 	Did     string `json:"did"`
 	What    string `json:"what"`
-	Error   string `json:"error,omitempty"` // why the change failed
+	Values  string `json:"values,omitempty"` // as in audit.Entry
+	Error   string `json:"error,omitempty"`  // why the change failed
 }
 
 type activity struct {
@@ -35,22 +39,50 @@ func (a *activity) add(c Change) {
 	a.list = append(a.list, c)
 }
 
-// activities returns the changes that the caller may see. Entries name topics, groups and users, so
-// only callers with Describe permission on the cluster see the changes of other users.
-func (a *API) activities(r *request) (any, error) {
-	all := r.client == r.cluster.Client
-	if !all {
-		_, err := r.admin().ListACLs(r.Context()) // requires Describe on the cluster
-		all = err == nil || errors.Is(err, kerr.SecurityDisabled)
+// noteValues adds the properties of a change to the activity log. It shows only the values that the cluster would
+// show, because an unknown name may be a misspelled secret.
+func (r *request) noteValues(of admin.ConfigResource, changes []kadm.AlterConfig) {
+	if r.URL.Query().Get("dry") != "" {
+		return
 	}
+	entries, _ := r.admin().DescribeConfigs(r.Context(), of) // a failure hides all values
+	isPublic := map[string]bool{}
+	for _, e := range entries {
+		isPublic[e.Name] = !e.Sensitive
+	}
+	var lines []string
+	for _, c := range changes {
+		if c.Value != nil && !isPublic[c.Name] {
+			c.Value = new(audit.Hidden)
+		}
+		lines = append(lines, audit.Assignment(c.Name, "=", c.Value))
+	}
+	const valuesBytesMax = 1000
+	all := strings.Join(lines, "\n")
+	r.values = strings.Clone(all[:min(len(all), valuesBytesMax)])
+}
+
+// activities returns the cluster's audit log. If the caller cannot read one, it returns this console's own list.
+// Its entries name topics, groups and users, so only callers with Describe permission on the cluster see the changes
+// of other users.
+func (a *API) activities(r *request) (any, error) {
+	page, auditErr := r.readAudit()
+	if auditErr == nil {
+		return map[string]any{"audit": page}, nil
+	}
+	all := r.client == r.cluster.Client || r.seesCluster()
 	me := callerName(r.Context())
 	a.activity.mu.Lock()
 	defer a.activity.mu.Unlock()
 	out := []Change{}
 	for _, c := range slices.Backward(a.activity.list) {
-		if c.Cluster == r.cluster.Name && (all || c.Who == me && me != anonymous) {
+		isOwn := c.Who == me && me != anonymous
+		if !isOwn && r.client != r.cluster.Client {
+			c.Values = "" // they would require DescribeConfigs on each resource
+		}
+		if c.Cluster == r.cluster.Name && (all || isOwn) {
 			out = append(out, c)
 		}
 	}
-	return map[string]any{"changes": out, "most": activityMax}, nil
+	return map[string]any{"changes": out, "most": activityMax, "auditError": errorText(auditErr)}, nil
 }

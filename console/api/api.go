@@ -121,6 +121,7 @@ const at = "/api/clusters/{cluster}"
 func (a *API) routes() {
 	a.mux.HandleFunc("GET /api/clusters", a.clusters)
 	a.read("/overview", overview)
+	a.read("/outage", outage)
 	a.read("/find", find)
 	a.read("/activity", a.activities)
 	a.read("/permissions", permissions)
@@ -216,6 +217,7 @@ type request struct {
 	reader  *kadm.Client // reads what only the console shows
 	api     *API
 	about   string // the changed resource, for the activity log
+	values  string // its new properties, as in audit.Entry
 }
 
 // httpError is an error with an HTTP status and a message for the user.
@@ -309,7 +311,10 @@ func (a *API) logChange(r *request, did string, err error) {
 		r.about = r.PathValue("topic") + r.PathValue("node")
 	}
 	service.Audit(r.Context(), "Console", r.about)
-	a.activity.add(Change{At: a.Clock.Wall(), Cluster: r.cluster.Name, Who: callerName(r.Context()), Did: did, What: r.about, Error: errorText(err)})
+	a.activity.add(Change{
+		At: a.Clock.Wall(), Cluster: r.cluster.Name, Who: callerName(r.Context()), Did: did, What: r.about,
+		Values: r.values, Error: errorText(err),
+	})
 }
 
 // stream registers a route with a streamed response. Each JSON object that f writes is flushed

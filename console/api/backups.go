@@ -13,6 +13,10 @@ import (
 
 // backups returns the policy and the state of the cluster's backups.
 func backups(r *request) (any, error) {
+	err := r.requireQuorum("the state of the backups")
+	if err != nil {
+		return nil, err
+	}
 	s, err := r.admin().BackupStatus(r.Context())
 	if errors.Is(err, operation.ErrUnsupported) || admin.IsUnsupported(err) {
 		return map[string]any{"supported": false}, nil

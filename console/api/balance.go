@@ -27,6 +27,10 @@ const (
 // balancePlan returns the load, a plan and the running reassignments, in the form of the balancer's
 // status. The page uses it if the cluster has no balancer.
 func balancePlan(r *request) (any, error) {
+	err := r.requireQuorum("the balance")
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := timeout.Context(r.Context(), r.api.Clock, balanceTimeout)
 	defer cancel()
 	client := admin.NewClient(r.client, balanceTimeout)
@@ -42,6 +46,12 @@ func balancePlan(r *request) (any, error) {
 		return nil, err
 	}
 	result := map[string]any{"plan": balance.Compute(cluster, balance.Options{}).Summarize(shownMovesMax, 0)}
+	all := r.cluster.Watch.Glance(ctx)
+	seen, err := visible(r, all)
+	if err != nil {
+		return nil, err
+	}
+	result["partial"] = len(seen.Topics) < len(all.Topics)
 	if len(running) > 0 {
 		p := moves.Progress{Moves: running[:min(len(running), shownMovesMax)], Running: len(running)}
 		for _, m := range running {

@@ -82,6 +82,7 @@ func (r *request) flowAround(focus string, facts *dataflow.Facts) flowResponse {
 	if hidden {
 		facts.Gaps = append(facts.Gaps, dataflow.Gap{What: "other topics and groups", Reason: "your ACLs do not allow you to describe them"})
 	}
+	facts.AllGroups = facts.AllGroups && len(facts.Groups) == len(all.Groups)
 	deployed := all.Deployed()
 	dataflow.Sources{
 		Client: r.client, Observer: r.cluster.Client, Clock: r.api.Clock, Deployed: deployed, Masked: r.maskedTopics(),
@@ -96,6 +97,7 @@ func (r *request) flowAround(focus string, facts *dataflow.Facts) flowResponse {
 // flowFacts converts a snapshot.
 func flowFacts(p *watch.Picture) *dataflow.Facts {
 	f := &dataflow.Facts{Topics: make(map[string]dataflow.Topic, len(p.Topics))}
+	f.AllGroups = p.Trouble == "" && !p.Degraded()
 	if p.Trouble != "" {
 		f.Gaps = append(f.Gaps, dataflow.Gap{What: "the current topics and groups", Reason: p.Trouble})
 	}
@@ -108,7 +110,7 @@ func flowFacts(p *watch.Picture) *dataflow.Facts {
 	for name, t := range p.Topics { //det:ok copies a map into a map
 		f.Topics[name] = dataflow.Topic{
 			Partitions: len(t.Partitions), Internal: t.Internal, HasRecords: t.Records > 0, Rate: rate(t.Rate), Problem: t.Trouble,
-			Offline: slices.ContainsFunc(t.Partitions, func(part watch.Partition) bool { return part.Leader < 0 }),
+			Offline: t.Offline > 0, Records: knownRecords(t),
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
@@ -120,6 +122,13 @@ func flowFacts(p *watch.Picture) *dataflow.Facts {
 		}
 		for o := range watched.Offsets.All() {
 			lag := &dataflow.Lag{Records: o.Lag, Ms: o.Behind.Ms, AtLeast: o.Behind.AtLeast}
+			lag.Uncommitted = o.Committed < 0
+			if o.Lag > 1 || lag.Uncommitted { // one offset is often a commit marker
+				lag.StalledMs = o.StalledMs(p.At)
+			}
+			if lag.Uncommitted && o.Lag > 0 {
+				lag.Ms, lag.AtLeast = lag.StalledMs, true
+			}
 			if o.Unknown || p.Stale {
 				lag.Records = -1
 			}

@@ -53,6 +53,8 @@ func (r *request) withGaps(configs kadm.ResourceConfigs, names ...string) map[st
 
 // mayHaveGaps is like withGaps for one topic.
 func (r *request) mayHaveGaps(topic string) bool {
+	r, cancel := r.optional()
+	defer cancel()
 	configs, _ := r.reader.DescribeTopicConfigs(r.Context(), topic) // withGaps handles a missing configuration
 	return r.withGaps(configs, topic)[topic]
 }

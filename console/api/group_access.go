@@ -3,25 +3,33 @@ package api
 import (
 	"errors"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/console/watch"
 )
 
-// describableGroups lists the groups that the caller may describe. ListGroups returns all groups to a user
+// describableGroups returns the groups that the caller may describe. ListGroups returns all groups to a user
 // who may describe the cluster, whereas FindCoordinator checks each group.
-func (r *request) describableGroups() (kadm.ListedGroups, error) {
-	groups, listErr := r.reader.ListGroups(r.Context())
-	if len(groups) == 0 {
-		return groups, listErr
+func (r *request) describableGroups(p *watch.Picture) (map[string]bool, error) {
+	listed, listErr := r.reader.ListGroups(r.Context())
+	names := listed.Groups()
+	for name, g := range p.Groups { //det:ok the result is a set
+		_, isListed := listed[name]
+		if !isListed && (listErr != nil || g.Error != "") { // its coordinator may be down
+			names = append(names, name)
+		}
 	}
-	allowed := kadm.ListedGroups{}
-	for _, found := range r.reader.FindGroupCoordinators(r.Context(), groups.Groups()...).Sorted() {
+	allowed := map[string]bool{}
+	if len(names) == 0 {
+		return allowed, nil
+	}
+	for _, found := range r.reader.FindGroupCoordinators(r.Context(), names...).Sorted() {
 		switch {
 		case found.Err == nil, errors.Is(found.Err, kerr.CoordinatorNotAvailable): // brokers authorize first
-			allowed[found.Name] = groups[found.Name]
+			allowed[found.Name] = true
 		case !errors.Is(found.Err, kerr.GroupAuthorizationFailed):
 			return nil, found.Err
 		}
 	}
-	return allowed, listErr
+	return allowed, nil
 }

@@ -39,6 +39,14 @@ func knownLag(g *watch.Group) int64 {
 	return g.Lag
 }
 
+// knownMembers returns the number of members, or -1 if the group could not be described.
+func knownMembers(g *watch.Group) int {
+	if g.Error != "" && len(g.Members) == 0 {
+		return -1
+	}
+	return len(g.Members)
+}
+
 // lagHistory returns the history of a group's lag, unless it covers topics that the caller may not describe.
 func (r *request) lagHistory(g *watch.Group, since int64) (records, ms []watch.Point) {
 	if g.Partial {
@@ -63,7 +71,7 @@ func groupsOfType(r *request, only string) (any, error) {
 			continue
 		}
 		rows = append(rows, groupRow{
-			Name: name, State: g.State, Type: g.Type, Members: len(g.Members), Topics: g.Offsets.TopicCount(),
+			Name: name, State: g.State, Type: g.Type, Members: knownMembers(g), Topics: g.Offsets.TopicCount(),
 			Lag: knownLag(g), Behind: g.Behind, Rate: g.Rate, Error: g.Error, InFlight: inFlight(g),
 		})
 	}

@@ -73,13 +73,21 @@ func verdict(p *watch.Picture, facts *health.Facts) Verdict {
 	for _, t := range p.Topics { //det:ok a sum
 		partitions += len(t.Partitions)
 	}
-	v.More = fmt.Sprintf("%s on %s.", plural(partitions, "partition"), plural(len(p.Nodes), "broker"))
+	brokers := plural(len(p.Nodes), "broker")
+	down := len(p.Down())
+	if down > 0 {
+		brokers = fmt.Sprint(len(p.Nodes)-down, " of ", brokers)
+	}
+	v.More = strings.TrimSpace(fmt.Sprintf("%s on %s. %s", plural(partitions, "partition"), brokers, outageText(p)))
+	if p.Degraded() && (facts == nil || v.Level == "good") { // the checks take longer than the probes
+		v.Level, v.Text = "bad", "The cluster is degraded. Checking the details."
+	}
 	switch {
 	case p.At == 0:
 		v.Level, v.Text, v.More = "bad", "The cluster is unreachable.", p.Trouble
 	case p.Stale:
 		v.Level, v.Text, v.More = "bad", "The cluster is unreachable.", "Showing the last known state ("+p.Trouble+")."
-	case p.Trouble != "":
+	case p.Trouble != "" && down == 0:
 		v.More += " The figures may be incomplete (" + p.Trouble + ")."
 	case p.Counting:
 		v.More += " Loading message counts and consumer groups."
@@ -97,8 +105,8 @@ func history(p *watch.Picture) *health.History {
 		h.Transactions = append(h.Transactions, health.Transaction{ID: t.ID, Topics: t.Topics, AgeMs: t.Age.Ms, AtLeast: t.Age.AtLeast})
 	}
 	for _, n := range p.Nodes {
-		if days, ok := daysLeft(&n); ok {
-			h.FullInMs[n.ID] = int64(min(days, 365) * 24 * hourMs)
+		if n.FullInMs >= 0 {
+			h.FullInMs[n.ID] = n.FullInMs
 		}
 	}
 	return h

@@ -23,6 +23,13 @@ func nodes(r *request) (any, error) {
 		}
 	}
 	result := map[string]any{"at": p.At, "nodes": p.Nodes, "controller": p.Controller, "clusterId": p.ClusterID, "stale": p.Stale}
+	err := r.requireQuorum("The state of the quorum")
+	if err != nil {
+		result["quorumError"] = errorText(err) + "."
+		return result, nil
+	}
+	r, cancel := r.optional()
+	defer cancel()
 	if keys, err := r.admin().EncryptionStatus(r.Context()); err == nil { // otherwise it is Kafka, or the user may not see it
 		result["encryption"] = keys
 	}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -23,10 +22,12 @@ func lagTrend(p *watch.Picture, g *watch.Group) string {
 	for o := range g.Offsets.All() {
 		if t := p.Topics[o.Topic]; t != nil && !seen[o.Topic] {
 			seen[o.Topic] = true
-			written += t.Rate
+			written += max(t.Rate, 0)
 		}
 	}
 	switch {
+	case g.Rate < 0:
+		return " and its progress is unknown"
 	case g.Rate < 1:
 		return " and is not making progress"
 	case written > g.Rate*1.05:
@@ -34,22 +35,6 @@ func lagTrend(p *watch.Picture, g *watch.Group) string {
 	}
 	left := float64(g.Lag) / max(g.Rate-written, 0.001)
 	return fmt.Sprintf(" and will catch up in about %s", health.Duration(int64(left*1000)))
-}
-
-// daysLeft estimates when a node's disks will be full, from the growth of its logs in the last
-// hour.
-func daysLeft(n *watch.Node) (float64, bool) {
-	if n.Free < 0 || len(n.BytesAt) < 2 {
-		return 0, false
-	}
-	last := n.BytesAt[len(n.BytesAt)-1]
-	i, _ := slices.BinarySearchFunc(n.BytesAt, last.At-hourMs, func(p watch.Point, at int64) int { return cmp.Compare(p.At, at) })
-	first := n.BytesAt[min(i, len(n.BytesAt)-2)]
-	grown, took := last.Value-first.Value, float64(last.At-first.At)
-	if grown <= 0 || took < 5*60*1000 {
-		return 0, false
-	}
-	return float64(n.Free) / grown * took / (24 * hourMs), true
 }
 
 func plural(n int, noun string) string { return health.Plural(n, noun) }
@@ -81,7 +66,8 @@ func (a *API) clusters(w http.ResponseWriter, r *http.Request) {
 		seen := p
 		if caller := service.CallerOf(r.Context()); caller != nil && c.Signed {
 			req.client = caller.Client
-			seen = &watch.Picture{At: p.At, Stale: p.Stale} // without other users' topics and groups
+			// The result omits other users' topics and groups.
+			seen = &watch.Picture{At: p.At, Stale: p.Stale, NoQuorum: p.NoQuorum, Nodes: p.Nodes}
 		}
 		v := verdict(seen, req.facts(false)) // every page waits for this response
 		out.Clusters = append(out.Clusters, entry{c.Name, v.Level, v.Text, len(p.Nodes), c.Registry != nil, c.Connect != nil})
@@ -96,9 +82,12 @@ func overview(r *request) (any, error) {
 		return nil, err
 	}
 	var records, bytes int64
-	internal := 0
+	internal, unknown := 0, p.Stale
 	for _, t := range seen.Topics { //det:ok sums
-		records += t.Records
+		if !t.Internal {
+			records += t.Records
+			unknown = unknown || t.Unknown
+		}
 		if t.Bytes > 0 {
 			bytes += t.Bytes
 		}
@@ -108,14 +97,17 @@ func overview(r *request) (any, error) {
 	}
 	var left *float64
 	for _, n := range seen.Nodes {
-		if days, ok := daysLeft(&n); ok && (left == nil || days < *left) {
+		days := float64(n.FullInMs) / (24 * hourMs)
+		if days >= 0 && (left == nil || days < *left) {
 			left = &days
 		}
 	}
 	if p.Counting {
 		records, bytes = watch.Later, watch.Later
+	} else if unknown {
+		records = -1
 	}
-	facts := r.facts(!p.Stale && p.At != 0)
+	facts := r.facts(!p.Degraded() && p.At != 0)
 	var backup *backupapi.Status
 	if facts != nil {
 		backup = facts.Backup
@@ -157,7 +149,7 @@ func visible(r *request, p *watch.Picture) (*watch.Picture, error) {
 			seen.Transactions = append(seen.Transactions, watch.Transaction{Topics: topics, Age: t.Age})
 		}
 	}
-	groups, err := r.describableGroups()
+	groups, err := r.describableGroups(p)
 	for name, g := range p.Groups { //det:ok copies a map into a map
 		if _, ok := groups[name]; ok {
 			seen.Groups[name] = g.Within(seen.Topics)
@@ -190,7 +182,7 @@ func hideClusterFigures(p *watch.Picture) {
 	for i, n := range p.Nodes {
 		p.Nodes[i] = watch.Node{
 			ID: n.ID, Host: n.Host, Port: n.Port, Rack: n.Rack, Leads: leads[n.ID], Replicas: replicas[n.ID],
-			Bytes: -1, Total: -1, Free: -1, Dirs: []watch.Dir{},
+			Bytes: -1, Total: -1, Free: -1, Dirs: []watch.Dir{}, Down: n.Down, FullInMs: -1,
 		}
 		if n.Trouble != "" {
 			p.Nodes[i].Trouble = hidden

@@ -82,6 +82,8 @@ func (r *request) checkAddress(p usage.Process) error {
 	switch {
 	case r.cluster.Services == nil:
 		return httpError{http.StatusNotImplemented, "the profiles of this cluster's services require a console whose bootstrap.servers is this cluster"}
+	case p.State == usage.Unreachable && u.Scheme != "https": // no certificate proves who has the port now
+		return httpError{http.StatusBadGateway, "cannot request the profile of " + p.Name + ": " + p.Reason}
 	case p.State == usage.Down || p.State == usage.Stopped: // another program may have taken its port
 		return httpError{http.StatusBadGateway, p.Name + " is not running"}
 	case r.cluster.IsSibling(p.Kind, p.URL):

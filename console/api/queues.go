@@ -39,7 +39,7 @@ func queue(r *request) (any, error) {
 	}
 	result := map[string]any{"configs": configs}
 	if t := p.Topics[configs["errors.deadletterqueue.topic.name"]]; t != nil {
-		result["deadLetters"] = t.Records
+		result["deadLetters"] = knownRecords(t)
 	}
 	return result, nil
 }

@@ -145,6 +145,7 @@ func changeSettings(r *request, of admin.ConfigResource) (result any, err error)
 	if err := r.admin().CheckOwners(r.Context(), params.alter(), of); err != nil {
 		return nil, badRequest(err.Error())
 	}
+	r.noteValues(of, params.alter())
 	dry := r.URL.Query().Get("dry") != ""
 	if err := r.admin().EditConfigs(r.Context(), of, params.alter(), dry); err != nil || !dry {
 		return nil, err

@@ -43,6 +43,14 @@ type topicRow struct {
 	Retention  string         `json:"retention,omitempty"`
 }
 
+// knownRecords returns the record count of a topic, or -1 if any part of it is unknown.
+func knownRecords(t *watch.Topic) int64 {
+	if t.Unknown && t.Records != watch.Later {
+		return -1
+	}
+	return t.Records
+}
+
 // longestLags returns the longest time lag of any group, by topic.
 func longestLags(p *watch.Picture) map[string]watch.Lateness {
 	longest := map[string]watch.Lateness{}
@@ -77,7 +85,8 @@ func topics(r *request) (any, error) {
 			hidden++
 			continue
 		}
-		row := topicRow{Name: name, Internal: t.Internal, Partitions: len(t.Partitions), Replicas: t.Replicas, Records: t.Records, Bytes: t.Bytes, Rate: t.Rate, Trouble: t.Trouble, Remote: t.RemoteBytes}
+		row := topicRow{Name: name, Internal: t.Internal, Partitions: len(t.Partitions), Replicas: t.Replicas, Bytes: t.Bytes, Rate: t.Rate, Trouble: t.Trouble, Remote: t.RemoteBytes}
+		row.Records = knownRecords(t)
 		for _, g := range t.Groups {
 			if p.Groups[g] != nil { // the caller may describe it
 				row.Groups++
@@ -112,6 +121,8 @@ func (r *request) decorate(rows []topicRow, at int64) {
 	if len(names) == 0 {
 		return
 	}
+	r, cancel := r.optional()
+	defer cancel()
 	configs, _ := r.reader.DescribeTopicConfigs(r.Context(), names...) // the list is useful even without configurations
 	gaps := r.withGaps(configs, names...)
 	for i := range rows {
@@ -183,9 +194,9 @@ func topic(r *request) (any, error) {
 		if g == nil {
 			continue
 		}
-		row := reader{Name: name, State: g.State, Members: len(g.Members)}
+		row := reader{Name: name, State: cmp.Or(g.State, "unknown"), Members: knownMembers(g)}
 		for _, o := range g.OffsetsOf(t.Name) {
-			if o.Unknown {
+			if o.Unknown || g.Error != "" {
 				row.Lag = -1
 			} else if row.Lag >= 0 {
 				row.Lag += o.Lag
@@ -197,7 +208,7 @@ func topic(r *request) (any, error) {
 		readers = append(readers, row)
 	}
 	return map[string]any{
-		"name": t.Name, "internal": t.Internal, "partitions": t.Partitions, "replicas": t.Replicas, "records": t.Records, "bytes": t.Bytes, "remoteBytes": t.RemoteBytes, "rate": t.Rate,
+		"name": t.Name, "internal": t.Internal, "partitions": t.Partitions, "replicas": t.Replicas, "records": knownRecords(t), "bytes": t.Bytes, "remoteBytes": t.RemoteBytes, "rate": t.Rate,
 		"atMost": t.Records > 0 && r.mayHaveGaps(t.Name), "trouble": t.Trouble, "groups": readers, "written": r.cluster.Watch.Written(t.Name, p.At-24*hourMs), "at": p.At, "nodes": len(p.Nodes), "stale": p.Stale,
 	}, nil
 }

@@ -22,18 +22,12 @@ import (
 // adminTimeout is the timeout of the admin client. The quorum gets a quarter of it to respond.
 const adminTimeout = 8 * time.Second
 
-// readRoles sets the active controller in meta, or -1 if it is unknown. A Metadata response names an
-// arbitrary broker instead. readRoles also updates the internal topics.
-func (w *Watcher) readRoles(ctx context.Context, meta *kadm.Metadata) error {
-	meta.Controller = -1
+// readInternalTopics updates the list of the services' topics.
+func (w *Watcher) readInternalTopics(ctx context.Context) error {
 	if w.raw == nil {
 		return nil
 	}
-	client := admin.NewClient(w.raw, adminTimeout)
-	if quorum, err := client.DescribeQuorumAt(ctx, w.raw); err == nil {
-		meta.Controller = quorum.LeaderID
-	}
-	own, err := client.InternalTopics(ctx)
+	own, err := admin.NewClient(w.raw, adminTimeout).InternalTopics(ctx)
 	if err == nil {
 		w.own = own
 	}
@@ -82,16 +76,14 @@ func (d Dir) sharesVolume(other Dir) bool {
 }
 
 // nodes returns the brokers with their replica counts and sizes.
-func (w *Watcher) nodes(meta *kadm.Metadata, p *Picture) []Node {
+func (w *Watcher) nodes(p *Picture) []Node {
 	at := map[int32]int{}
 	var nodes []Node
-	for _, b := range meta.Brokers {
-		n := Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Bytes: -1, Total: -1, Free: -1}
-		if b.Rack != nil {
-			n.Rack = *b.Rack
-		}
+	w.markDown(w.members)
+	for _, n := range w.members {
+		n.Bytes, n.Total, n.Free = -1, -1, -1
 		var wrong []string
-		if dirs := w.dirs(n.ID); dirs != nil {
+		if dirs := w.dirs(n.ID); dirs != nil && n.Down == "" {
 			n.Dirs, n.Bytes = dirs, 0
 			for i, d := range dirs {
 				n.Bytes += d.Bytes
@@ -102,13 +94,11 @@ func (w *Watcher) nodes(meta *kadm.Metadata, p *Picture) []Node {
 					wrong = append(wrong, d.Path+": "+d.Error)
 				}
 			}
-			add(w.node, n.ID, p.At, float64(n.Bytes), pointsMax)
-			n.BytesAt = w.node[n.ID].Since(0)
 		}
+		n.FullInMs = w.forecast.fullInMs(n.ID, n.Free)
 		n.Trouble = strings.Join(wrong, "; ")
 		nodes = append(nodes, n)
 	}
-	slices.SortFunc(nodes, func(a, b Node) int { return int(a.ID - b.ID) })
 	for i := range nodes {
 		at[nodes[i].ID] = i
 	}

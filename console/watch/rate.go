@@ -15,9 +15,7 @@ type commitRate struct {
 // next returns the rate after a poll at the time now, in milliseconds.
 func (r commitRate) next(committed, lag, now int64) commitRate {
 	switch {
-	case committed < 0:
-		return commitRate{}
-	case r.since == 0 || committed < r.offset:
+	case r.since == 0 || committed < r.offset, r.offset < 0 && committed >= 0:
 		return commitRate{offset: committed, since: now}
 	case committed > r.offset:
 		elapsed := max(now-r.since, 1)

@@ -48,6 +48,9 @@ func (s *Series) thin(now int64) {
 // Drop removes the points before a time, except for the last of them, so that a chart still reaches
 // back to that time.
 func (s *Series) Drop(before int64) {
+	if s == nil {
+		return
+	}
 	i, _ := slices.BinarySearchFunc(s.points, before, func(p Point, at int64) int { return int(min(max(p.At-at, -1), 1)) })
 	if i > 1 {
 		s.points = slices.Delete(s.points, 0, i-1)

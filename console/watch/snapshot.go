@@ -28,7 +28,8 @@ type Picture struct {
 	Stale      bool          // the last poll failed; all fields except Trouble are from the previous poll
 	ClusterID  string
 	Controller int32             // the active controller; -1 if unknown
-	Nodes      []Node            // sorted by ID
+	NoQuorum   bool              // the cluster has no active controller
+	Nodes      []Node            // the registered brokers, sorted by ID
 	Topics     map[string]*Topic // by name
 	Groups     map[string]*Group // by name
 	// Transactions lists the open transactions, oldest first. It may omit those that began after
@@ -38,18 +39,23 @@ type Picture struct {
 
 // Node is a broker.
 type Node struct {
-	ID       int32   `json:"id"`
-	Host     string  `json:"host"`
-	Port     int32   `json:"port"`
-	Rack     string  `json:"rack,omitempty"`
-	Leads    int     `json:"leads"`
-	Replicas int     `json:"replicas"`
-	Bytes    int64   `json:"bytes"`   // size of the logs; -1 if unknown
-	Total    int64   `json:"total"`   // bytes on the volumes; -1 if unknown
-	Free     int64   `json:"free"`    // bytes on the volumes; -1 if unknown
-	Trouble  string  `json:"trouble"` // errors of the log directories
-	Dirs     []Dir   `json:"dirs"`    // log directories
-	BytesAt  []Point `json:"-"`       // history of Bytes
+	ID       int32  `json:"id"`
+	Host     string `json:"host"`
+	Port     int32  `json:"port"`
+	Rack     string `json:"rack,omitempty"`
+	Leads    int    `json:"leads"`
+	Replicas int    `json:"replicas"`
+	Bytes    int64  `json:"bytes"`   // size of the logs; -1 if unknown
+	Total    int64  `json:"total"`   // bytes on the volumes; -1 if unknown
+	Free     int64  `json:"free"`    // bytes on the volumes; -1 if unknown
+	Trouble  string `json:"trouble"` // errors of the log directories
+	Dirs     []Dir  `json:"dirs"`    // log directories
+	// Down is empty for a broker in service. Otherwise it is the reason, such as "does not respond".
+	Down string `json:"down,omitempty"`
+	// FullInMs is the time until the disks are full, with the topics' growth and retention; -1 if never or unknown.
+	FullInMs int64 `json:"-"`
+
+	fenced bool
 }
 
 // Dir is a log directory.
@@ -74,6 +80,10 @@ type Topic struct {
 	Rate        float64     // records per second since the previous snapshot
 	Groups      []string    // groups that consume the topic, sorted
 	Trouble     string      // describes offline or under-replicated partitions
+	// Unknown is set if a partition has not reported its offsets. Records is then the last known value, and Rate is -1.
+	Unknown bool
+	// Offline and UnderReplicated count partitions.
+	Offline, UnderReplicated int
 }
 
 // Partition is the state of one partition.
@@ -86,8 +96,7 @@ type Partition struct {
 	End      int64   `json:"end"`
 	Bytes    int64   `json:"bytes"` // size of the leader's log; -1 if unknown
 	Tier     *Tier   `json:"tier,omitempty"`
-
-	outdated bool // End is from an earlier poll, or unknown
+	Outdated bool    `json:"outdated,omitempty"` // End is from an earlier poll, or unknown
 }
 
 // Tier is the state of a tiered partition and of its leader.
@@ -182,6 +191,14 @@ type Offset struct {
 
 	position groupinfo.Position
 	rate     commitRate
+}
+
+// StalledMs returns how long the group has had unread records without committing.
+func (o *Offset) StalledMs(now int64) int64 {
+	if o.Lag == 0 || o.Unknown || o.rate.since == 0 {
+		return 0
+	}
+	return now - o.rate.since
 }
 
 // Lateness is a time lag: the age of the oldest record that a group has not consumed.

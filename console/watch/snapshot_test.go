@@ -32,7 +32,8 @@ func TestSharedVolumeCountsOnce(t *testing.T) {
 			"/a": {Dir: "/a", TotalBytes: 1000, UsableBytes: c.first},
 			"/b": {Dir: "/b", TotalBytes: 1000, UsableBytes: c.second},
 		}}
-		n := w.nodes(&kadm.Metadata{Brokers: kadm.BrokerDetails{{NodeID: 1}}}, &Picture{})[0]
+		w.members = []Node{{ID: 1}}
+		n := w.nodes(&Picture{})[0]
 		if n.Total != c.total || n.Free != c.free {
 			t.Errorf("%s: %d of %d bytes are free, want %d of %d", name, n.Free, n.Total, c.free, c.total)
 		}

@@ -3,7 +3,6 @@ package watch
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -53,6 +52,11 @@ type Watcher struct {
 	sizes    admin.Sizes
 	unread   unread
 	blocked  map[topicPartition]blockage // nil before the first poll
+	forecast forecast
+
+	probes    *Probes // may be nil
+	members   []Node  // the registered brokers
+	hadQuorum bool
 
 	mu       sync.Mutex
 	snapshot *Picture
@@ -62,7 +66,8 @@ type Watcher struct {
 	lag      map[string]*Series           // records, by group
 	behind   map[string]*Series           // milliseconds, by group
 	total    Series                       // records per second, over all topics that are not internal
-	node     map[int32]*Series            // log size in bytes, by node
+
+	unreachable map[string]bool // the addresses whose probes fail
 }
 
 // New returns a Watcher that polls the cluster at the given interval. The dater may be nil.
@@ -70,7 +75,8 @@ func New(admin *kadm.Client, dater Dater, on clock.Clock, log *slog.Logger, ever
 	w := &Watcher{
 		admin: admin, clock: on, log: log, every: every,
 		snapshot: &Picture{Trouble: "waiting for the first response from the cluster"}, next: make(chan struct{}),
-		ends: map[string]map[int32]*Series{}, written: map[string]*Series{}, lag: map[string]*Series{}, behind: map[string]*Series{}, node: map[int32]*Series{},
+		ends: map[string]map[int32]*Series{}, written: map[string]*Series{}, lag: map[string]*Series{}, behind: map[string]*Series{},
+		unreachable: map[string]bool{},
 	}
 	w.ShareMemory(budget.WithLimit(budget.NoLimit), 1)
 	if dater != nil {
@@ -101,7 +107,14 @@ func (w *Watcher) Run(ctx context.Context) {
 			w.log.Debug("polling the cluster failed", "error", err)
 			w.fail(err)
 		}
-		w.clock.Sleep(max(w.every, restFactor*w.clock.Mono().Sub(began)), ctx.Done())
+		rest := w.clock.Mono().Sub(began)
+		if !w.Picture().Degraded() { // otherwise the poll has mostly waited, which puts no load on the cluster
+			rest *= restFactor
+		}
+		w.clock.Sleep(max(w.every, rest), ctx.Done())
+	}
+	if w.probes != nil {
+		w.probes.all.Wait()
 	}
 }
 
@@ -163,22 +176,29 @@ func (w *Watcher) poll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rolesErr := w.readRoles(ctx, &meta)
+	w.members = w.readMembers(ctx, &meta)
+	w.probeAll(ctx, w.members)
+	noQuorum := w.readQuorum(ctx, &meta)
+	if noQuorum {
+		withoutBrokers(meta.Topics, w.downBrokers())
+	}
+	rolesErr := w.readInternalTopics(ctx)
 	if p := w.Picture(); p.At == 0 { // in a large cluster, the rest takes seconds
 		w.publishPreview(ctx, &meta)
 	}
 	starts, startErr := listOffsets(ctx, &meta, w.admin.ListStartOffsets)
 	ends, endErr := listOffsets(ctx, &meta, w.admin.ListEndOffsets)
-	if endErr != nil && len(ends) == 0 && len(meta.Topics) > 0 {
-		return endErr
-	}
-	if w.polls%sizesEvery == 0 || len(meta.Topics) != len(w.Picture().Topics) {
+	if w.polls%sizesEvery == 0 || len(meta.Topics) != len(w.Picture().Topics) || w.hasReturnedBroker() {
 		w.sizes, _ = admin.ReadSizes(ctx, w.admin, w.raw) // missing sizes are shown as unknown
+		w.updateForecast(ctx, w.clock.Wall())
 	}
 	w.polls++
 	client := groupinfo.Client{Admin: w.admin, Raw: w.raw}
 	groups, omitted, groupErr := readGroups(ctx, client, meta.Topics, w.memory.Total()/groupsShare/w.clusters)
 	rememberFlows(groups, w.Picture().Groups)
+	if (groupErr != nil && len(w.downBrokers()) > 0) || hasOfflineCoordinators(&meta) {
+		keepGroups(groups, w.Picture().Groups)
+	}
 	open, stableErr := w.openTransactions(ctx, ends)
 	at := w.clock.Wall()
 	w.unread.refresh(ctx, w.polls, groups, w.Picture(), &meta, starts, ends)
@@ -186,8 +206,14 @@ func (w *Watcher) poll(ctx context.Context) error {
 		return ctx.Err()
 	}
 	p := &Picture{At: at, Transactions: open, ClusterID: meta.Cluster, Controller: meta.Controller, Topics: map[string]*Topic{}, Groups: groups}
-	if err := errors.Join(startErr, cmp.Or(endErr, stableErr, rolesErr), groupErr); err != nil {
-		p.Trouble = "some brokers did not respond: " + err.Error()
+	p.NoQuorum = noQuorum
+	err = cmp.Or(startErr, endErr, stableErr, rolesErr, groupErr)
+	if err != nil {
+		w.log.Debug("polling the cluster failed in part", "error", err)
+		p.Trouble = "some brokers did not respond"
+		if len(w.downBrokers()) == 0 { // otherwise the pages name the brokers
+			p.Trouble += ": " + admin.Cause(admin.FirstFailure(err)).Error()
+		}
 	} else if omitted > 0 {
 		p.Trouble = "the lag of " + count(omitted, "group", "groups") + " is unknown: " + errTooManyOffsets.Error()
 	}
@@ -211,7 +237,7 @@ func (w *Watcher) publishPreview(ctx context.Context, meta *kadm.Metadata) {
 	for _, g := range groups { //det:ok entries are independent
 		g.Lag, g.Rate = Later, Later
 	}
-	p.Nodes = w.nodes(meta, p)
+	p.Nodes = w.nodes(p)
 	w.publish(p)
 }
 
@@ -231,7 +257,7 @@ func (w *Watcher) compose(p *Picture, meta *kadm.Metadata, starts, ends kadm.Lis
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.record(p)
-	p.Nodes = w.nodes(meta, p)
+	p.Nodes = w.nodes(p)
 	w.prune(p)
 	w.publish(p)
 }
@@ -245,10 +271,10 @@ func (w *Watcher) topic(detail *kadm.TopicDetail, starts, ends map[int32]kadm.Li
 		series = map[int32]*Series{}
 		w.ends[t.Name] = series
 	}
-	written, leaderless, thin := int64(0), 0, 0
+	written := int64(0)
 	old := before.Topics[t.Name]
 	for _, part := range detail.Partitions.Sorted() {
-		p := Partition{Number: part.Partition, Leader: part.Leader, Replicas: part.Replicas, ISR: part.ISR, outdated: true}
+		p := Partition{Number: part.Partition, Leader: part.Leader, Replicas: part.Replicas, ISR: part.ISR, Outdated: true}
 		if old != nil && int(p.Number) < len(old.Partitions) { // in case the leader has not responded
 			p.Start, p.End = old.Partitions[p.Number].Start, old.Partitions[p.Number].End
 		}
@@ -256,7 +282,7 @@ func (w *Watcher) topic(detail *kadm.TopicDetail, starts, ends map[int32]kadm.Li
 			p.Start = s.Offset
 		}
 		if e, ok := ends[part.Partition]; ok && e.Err == nil {
-			p.End, p.outdated = e.Offset, false
+			p.End, p.Outdated = e.Offset, false
 			if series[p.Number] == nil {
 				series[p.Number] = &Series{}
 			}
@@ -268,22 +294,25 @@ func (w *Watcher) topic(detail *kadm.TopicDetail, starts, ends map[int32]kadm.Li
 		p.Bytes, p.Tier = w.sizes.Replica(t.Name, p.Number, p.Leader), w.tier(t.Name, p.Number, p.Leader)
 		t.Replicas = max(t.Replicas, len(p.Replicas))
 		if part.Leader < 0 {
-			leaderless++
+			t.Offline++
 		}
 		if len(part.ISR) < len(part.Replicas) {
-			thin++
+			t.UnderReplicated++
 		}
+		t.Unknown = t.Unknown || p.Outdated
 		t.Records += max(p.End-p.Start, 0)
 		t.Partitions = append(t.Partitions, p)
 	}
-	if before.At > 0 && old != nil {
+	if t.Unknown {
+		t.Rate = -1
+	} else if before.At > 0 && old != nil && !old.Unknown {
 		t.Rate = float64(written) * 1000 / float64(max(now-before.At, 1))
 	}
 	switch {
-	case leaderless > 0:
-		t.Trouble = count(leaderless, "partition has", "partitions have") + " no leader"
-	case thin > 0:
-		t.Trouble = count(thin, "partition is", "partitions are") + " under-replicated"
+	case t.Offline > 0:
+		t.Trouble = count(t.Offline, "partition has", "partitions have") + " no leader"
+	case t.UnderReplicated > 0:
+		t.Trouble = count(t.UnderReplicated, "partition is", "partitions are") + " under-replicated"
 	}
 	return t
 }
@@ -301,6 +330,9 @@ func (w *Watcher) limit(meta *kadm.Metadata, groups int) int {
 func (w *Watcher) record(p *Picture) {
 	limit, total := w.points, 0.0
 	for name, t := range p.Topics { //det:ok each topic has its own series, and the sum does not depend on the order
+		if t.Unknown {
+			continue
+		}
 		if !t.Internal {
 			total += t.Rate
 		}
@@ -309,6 +341,9 @@ func (w *Watcher) record(p *Picture) {
 	w.total.Add(p.At, total, limit)
 	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
 		g := p.Groups[name]
+		if g.Unknown || g.Error != "" {
+			continue
+		}
 		add(w.lag, name, p.At, float64(g.Lag), limit)
 		add(w.behind, name, p.At, float64(g.Behind.Ms), limit)
 	}
@@ -326,6 +361,9 @@ func (w *Watcher) measureGroup(g *Group, p, before *Picture) {
 		}
 	})
 	g.sum()
+	if g.Unknown || g.Error != "" {
+		g.Rate = -1
+	}
 }
 
 func (w *Watcher) measureOffset(o *Offset, rate commitRate, group string, p *Picture) {
@@ -339,7 +377,7 @@ func (w *Watcher) measureOffset(o *Offset, rate commitRate, group string, p *Pic
 	}
 	part := &t.Partitions[o.Partition]
 	o.Topic = t.Name // all groups share one copy of the name
-	o.End, o.Unknown = part.End, part.outdated
+	o.End, o.Unknown = part.End, part.Outdated
 	of := reader{group, t.ID, o.Topic, o.Partition}
 	o.Lag, o.Behind = w.unread.lag(of, o.position, part, w.ends[o.Topic][o.Partition], p.At)
 	o.rate = rate.next(o.Committed, o.Lag, p.At)

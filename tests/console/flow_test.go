@@ -88,7 +88,8 @@ func createPipeline(l *ledger, sql string) {
 	for _, c := range [][3]string{
 		{"shop", "in", `"connector.class":"file-source","topic":"orders",` + plain},
 		{"<i>archive", "large", `"connector.class":"file-sink","topics.regex":"LAR.*",` + plain},
-		{"search", "search", `"connector.class":"file-sink","topics":"orders","errors.deadletterqueue.topic.name":"search.dlq"`},
+		{"search", "search", `"connector.class":"file-sink","topics":"orders","errors.tolerance":"all",` +
+			`"errors.deadletterqueue.topic.name":"search.dlq"`},
 	} {
 		body := fmt.Sprintf(`{"name":%q,"config":{"file":%q,%s}}`, c[0], filepath.Join(dir, c[1]), c[2])
 		l.await("connector "+c[0], fmt.Sprint(http.StatusCreated, " {"), func() string {

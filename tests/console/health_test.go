@@ -40,6 +40,7 @@ func TestOverviewFindings(t *testing.T) {
 		return wait.Expect(resp.StatusCode == http.StatusCreated, "%s", resp.Status)
 	})
 	b.see("Broken: A task of connector " + name + " has failed")
+	b.until("unfold it", `(document.querySelector('.finding-list summary').click(), true)`)
 	b.see(`'<img src=x onerror="document.title='\''trapped'\''">' --brokers `)
 	b.see("Unknown: Topic _schemas")
 	b.see("Warning: Retention is paused")

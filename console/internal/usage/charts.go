@@ -5,12 +5,13 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 const (
 	// pointsMax limits the points of a line.
 	pointsMax = 360
-	// linesMax limits the lines of a chart that has one for each process. Those with the highest peaks remain.
+	// linesMax limits the lines of a chart that has one for each process.
 	linesMax = 8
 )
 
@@ -18,6 +19,8 @@ const (
 type Charts struct {
 	Times  []int64 `json:"times"` // the end of each point's interval
 	Charts []Chart `json:"charts"`
+	// Omitted counts the lines that did not fit, by the ID of the chart.
+	Omitted map[string]int `json:"omitted,omitempty"`
 }
 
 // Chart is a set of lines with one unit.
@@ -33,6 +36,7 @@ type Line struct {
 	Name    string `json:"name"`
 	Process string `json:"process,omitempty"` // set if the line describes one of several processes
 	Values  Values `json:"values"`
+	Tone    string `json:"tone,omitempty"` // warn or bad, if any value above 0 is a problem
 }
 
 // Values holds NaN where a value is unknown.
@@ -67,14 +71,16 @@ func (v Values) peak() (peak float32) {
 type plotter struct {
 	frames    []frame
 	processes []Process
+	removed   []Process // they count in totals, but have no lines of their own
 }
 
 func (p plotter) line(name string, value func(rows []*row) float32) Line {
 	l := Line{Name: name, Values: make(Values, len(p.frames))}
 	var rows []*row
+	processes := slices.Concat(p.processes, p.removed)
 	for i, f := range p.frames {
 		rows = rows[:0]
-		for _, process := range p.processes {
+		for _, process := range processes {
 			if r := f.rows[process.ID]; r != nil {
 				rows = append(rows, r)
 			}
@@ -105,22 +111,41 @@ func (p plotter) mean(name string, sum, count measure) Line {
 
 // each returns a line for each process.
 func (p plotter) each(m measure) []Line {
+	return p.eachOf(func(process Process) Line {
+		return plotter{frames: p.frames, processes: []Process{process}}.sum(process.Name, m)
+	})
+}
+
+func (p plotter) eachOf(line func(Process) Line) []Line {
 	lines := []Line{}
 	for _, process := range p.processes {
-		l := plotter{p.frames, []Process{process}}.sum(process.Name, m)
+		l := line(process)
 		l.Process = process.ID
 		if slices.ContainsFunc(l.Values, func(v float32) bool { return !math.IsNaN(float64(v)) }) {
 			lines = append(lines, l)
 		}
 	}
-	if len(lines) > linesMax {
-		highest := slices.Clone(lines)
-		slices.SortStableFunc(highest, func(a, b Line) int { return cmp.Compare(b.Values.peak(), a.Values.peak()) })
-		lines = slices.DeleteFunc(lines, func(l Line) bool {
-			return !slices.ContainsFunc(highest[:linesMax], func(other Line) bool { return other.Process == l.Process })
-		})
-	}
 	return lines
+}
+
+// limitLines keeps linesMax lines: those of brokers before those of services, and then those with the highest peaks.
+func limitLines(lines []Line) []Line {
+	if len(lines) <= linesMax {
+		return lines
+	}
+	rank := func(l Line) int {
+		if strings.HasPrefix(l.Process, BrokerKind+"-") {
+			return 0
+		}
+		return 1
+	}
+	first := slices.Clone(lines)
+	slices.SortStableFunc(first, func(a, b Line) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Values.peak(), a.Values.peak()))
+	})
+	return slices.DeleteFunc(lines, func(l Line) bool {
+		return !slices.ContainsFunc(first[:linesMax], func(other Line) bool { return other.Process == l.Process })
+	})
 }
 
 // remotePhase is the index of the remote wait in healthapi.Phases.
@@ -156,7 +181,7 @@ func (p plotter) brokerCharts() []Chart {
 		// A consumer's fetch waits for new records on purpose.
 		{"fetch", "Mean fetch latency", "ms", slices.Delete(p.phases(fetchMs, fetches), remotePhase, remotePhase+1)},
 		{"sync", "Disk sync time", "ms", p.each(syncMs)},
-		{"lag", "Replication lag", "count", p.each(lagRecords)},
+		{"lag", "Replication lag", "count", p.lagLines()},
 	}
 }
 
@@ -187,25 +212,34 @@ func (p plotter) serviceCharts() []Chart {
 // Charts returns the charts of a process, or of the cluster if process is empty. It returns no charts if
 // there is no such process.
 func (h *History) Charts(process string, fromMs, toMs int64) Charts {
-	all := plotter{reduce(h.between(fromMs, toMs)), h.Processes()}
+	all := plotter{frames: reduce(h.between(fromMs, toMs)), processes: h.Processes()}
 	if process != "" {
 		all.processes = slices.DeleteFunc(all.processes, func(p Process) bool { return p.ID != process })
 	}
-	c := Charts{Times: []int64{}, Charts: []Chart{}}
+	c := Charts{Times: []int64{}, Charts: []Chart{}, Omitted: map[string]int{}}
 	if len(all.processes) == 0 {
 		return c
 	}
 	for _, f := range all.frames {
 		c.Times = append(c.Times, f.toMs)
 	}
-	brokers := plotter{all.frames, slices.DeleteFunc(slices.Clone(all.processes), func(p Process) bool { return p.Kind != BrokerKind })}
+	isService := func(p Process) bool { return p.Kind != BrokerKind }
+	brokers := plotter{frames: all.frames, processes: slices.DeleteFunc(slices.Clone(all.processes), isService)}
+	if process == "" {
+		brokers.removed = slices.DeleteFunc(h.list(true), isService)
+		c.Charts = []Chart{all.partitionChart()}
+	}
 	if len(brokers.processes) > 0 {
-		c.Charts = append(brokers.brokerCharts(), brokers.rackCharts()...)
+		c.Charts = slices.Concat(c.Charts, brokers.brokerCharts(), brokers.rackCharts())
 	} else {
 		c.Charts = all.serviceCharts()
 	}
 	c.Charts = append(c.Charts, Chart{"cpu", "CPU", "cores", all.each(cpuSeconds)}, Chart{"memory", "Memory", "bytes", all.each(memoryBytes)})
-	for _, chart := range c.Charts {
+	for i, chart := range c.Charts {
+		if len(chart.Lines) > linesMax {
+			c.Omitted[chart.ID] = len(chart.Lines) - linesMax
+			c.Charts[i].Lines = limitLines(chart.Lines)
+		}
 		if process != "" && chart.ID == "sync" && len(chart.Lines) == 1 {
 			chart.Lines[0].Name = all.slowestDisk()
 		}

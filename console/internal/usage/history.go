@@ -34,7 +34,7 @@ type Process struct {
 	URL  string `json:"url,omitempty"`
 	// Node is the broker, or the node that runs the service. It is nil for a separate service.
 	Node *int32 `json:"node,omitempty"`
-	// State is ready, unready, down or stopped. Reason explains the second and the third.
+	// State is one of the constants below. Reason explains it, unless it is ready or stopped.
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"`
 	// Trusted is set if the URL comes from a node, or from a user who may alter the cluster.
@@ -51,6 +51,8 @@ const (
 	Unready = "unready"
 	Down    = "down"
 	Stopped = "stopped"
+	// Unreachable is the state of a service whose node is down, and therefore cannot report on it.
+	Unreachable = "unreachable"
 )
 
 // tracked is a process with its latest report.
@@ -59,12 +61,14 @@ type tracked struct {
 	usage   *healthapi.Usage
 	usageAt int64
 	row     *row
+	removed bool // its node has left the cluster; the cluster's totals still include its past
 }
 
 // frame holds the rows of a time range, by the ID of their process. It is immutable.
 type frame struct {
 	fromMs, toMs int64
 	rows         map[string]*row
+	outage       outage
 }
 
 // History holds the frames of the last day. The zero value is ready for use.
@@ -74,7 +78,8 @@ type History struct {
 	processes map[string]*tracked
 	polledAt  int64
 	marks     []Mark
-	picture   *watch.Picture // the latest complete snapshot
+	picture   *watch.Picture  // the latest complete snapshot
+	missed    map[int32]int64 // by broker: the records that its partitions have received since it went down
 }
 
 // Add adds the result of a poll, and keeps about rowLimit rows.
@@ -85,6 +90,7 @@ func (h *History) Add(now int64, p *watch.Picture, reports []healthapi.Node, row
 		h.processes = map[string]*tracked{}
 	}
 	now = max(now, h.polledAt+1) // the wall clock can go back
+	h.countMissed(p)
 	h.markElections(p)
 	h.markConfigChanges(now, reports)
 	for _, t := range h.processes { //det:ok entries are independent
@@ -92,9 +98,9 @@ func (h *History) Add(now int64, p *watch.Picture, reports []healthapi.Node, row
 			t.State, t.Reason = Down, "no report"
 		}
 	}
-	f := frame{fromMs: h.polledAt, toMs: now, rows: map[string]*row{}}
+	f := frame{fromMs: h.polledAt, toMs: now, rows: map[string]*row{}, outage: h.outageOf(p)}
 	for _, r := range reports {
-		h.update(f, Process{ID: BrokerID(r.ID), Kind: BrokerKind, Name: fmt.Sprint("Broker ", r.ID), Node: &r.ID, State: Ready}, r.Usage)
+		h.update(f, brokerProcess(r.ID, Ready), r.Usage)
 	}
 	for _, s := range newestServices(reports) {
 		if s.Usage != nil {
@@ -102,6 +108,7 @@ func (h *History) Add(now int64, p *watch.Picture, reports []healthapi.Node, row
 		}
 		h.update(f, serviceProcess(s), s.Usage)
 	}
+	h.followMembers(now, p, reports)
 	if len(f.rows) > 0 || len(h.frames) > 0 {
 		h.frames = append(h.frames, f)
 	}
@@ -170,7 +177,7 @@ func (h *History) update(f frame, p Process, usage *healthapi.Usage) {
 		t = &tracked{usageAt: f.toMs}
 		h.processes[p.ID] = t
 	}
-	t.Process = p
+	t.Process, t.removed = p, false
 	if usage == nil || p.State == Down || p.State == Stopped {
 		t.row = nil
 		return
@@ -212,7 +219,7 @@ func (h *History) prune(now int64, limit int) {
 }
 
 func mergeFrames(a, b frame, merge func(a, b *row, share float32) *row) frame {
-	merged := frame{fromMs: a.fromMs, toMs: b.toMs, rows: maps.Clone(b.rows)}
+	merged := frame{fromMs: a.fromMs, toMs: b.toMs, rows: maps.Clone(b.rows), outage: a.outage.worst(b.outage)}
 	share := float32(a.toMs-a.fromMs) / float32(b.toMs-a.fromMs)
 	for id, r := range a.rows { //det:ok builds a map from a map
 		merged.rows[id] = merge(r, b.rows[id], share)
@@ -228,17 +235,23 @@ func (h *History) between(fromMs, toMs int64) []frame {
 }
 
 // Processes returns the brokers, followed by the services.
-func (h *History) Processes() []Process {
+func (h *History) Processes() []Process { return h.list(false) }
+
+// list returns the processes of the current nodes, or those of the removed ones.
+func (h *History) list(removed bool) []Process {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	all := []Process{}
 	for _, t := range h.processes { //det:ok sorted below
+		if t.removed != removed {
+			continue
+		}
 		p := t.Process
 		p.Cores, p.Memory = -1, -1
 		if t.usage != nil {
 			p.StartMs, p.Profiled = t.usage.StartMs, t.usage.Profiled
 		}
-		if t.row != nil && p.State != Down {
+		if t.row != nil && p.State != Down && p.State != Unreachable {
 			p.Cores, p.Memory = t.row.values[cpuSeconds], t.row.values[memoryBytes]
 		}
 		all = append(all, p)

@@ -71,6 +71,9 @@ func (m *Monitor) poll(ctx context.Context, nodes []watch.Node) []healthapi.Node
 		if until, paused := m.paused[n.ID]; paused && now.Sub(until) < 0 {
 			continue
 		}
+		if n.Down != "" {
+			continue
+		}
 		all.Go(func() { errs[i] = m.request(ctx, n.ID, &reports[i]) })
 	}
 	all.Wait()

@@ -6,6 +6,7 @@
 import { apiRoot, base, clusterPath, currentAddress, link, setClusters } from './address.js';
 import { anonymous, ApiError, request } from './api.js';
 import { asyncButton, h, render, svg } from './dom.js';
+import { outageNote } from './outage.js';
 import { errorView, navigate, updateQuery } from './page.js';
 import { loadPermissions, probe } from './permissions.js';
 import { globalSearch } from './search.js';
@@ -142,7 +143,7 @@ async function route() {
   try {
     const { show } = await pages[page].load();
     if (signal.aborted) return;
-    render(main, show(context));
+    render(main, ['overview', 'manual'].includes(page) ? null : outageNote(context), show(context));
     scrollTo(0, 0);
   } catch (err) {
     render(main, errorView(err, route));

@@ -14,13 +14,15 @@ export function show(c) {
   let hasBalancer = true;
   /** @returns {Promise<BalanceStatus>} */
   const load = async () => {
+    let balancerError;
     try {
       if (hasBalancer) return await c.get('/balancer/moldau/status');
     } catch (err) {
-      if (!(err instanceof ApiError && err.status === 501)) throw err;
-      hasBalancer = false;
+      if (!(err instanceof ApiError && err.status >= 501)) throw err;
+      hasBalancer = err.status !== 501;
+      if (hasBalancer) balancerError = err.message;
     }
-    return c.get('/balance');
+    return { ...await c.get('/balance'), balancerError };
   };
   const { box, refresh } = poll(c, load, /** @returns {Child} */ (s) => view(c, s, refresh), pollMs);
   return [h('div', { class: 'page' }, h('h1', null, 'Balance')), box];
@@ -33,6 +35,10 @@ export function show(c) {
 function view(c, s, refresh) {
   const busy = Boolean(s.progress);
   return [
+    s.balancerError ? h('p', { class: 'note bad wrap' },
+      'The balancer is unavailable, so the console has computed this plan: ' + s.balancerError) : null,
+    s.partial ? h('p', { class: 'note' },
+      'Your ACLs hide some topics. The load and the plan omit them, so the balance is unknown.') : null,
     s.error ? h('p', { class: 'note bad' }, 'The load is outdated: ' + s.error) : null,
     busy ? null : s.findings?.map(finding),
     s.progress ? progress(c, s.task, s.progress, refresh) : summary(c, s, refresh),
@@ -58,15 +64,18 @@ const cost = (p) => (p.moves.length
 
 /** @param {Context} c @param {BalanceStatus} s @param {() => Promise<void>} refresh */
 function summary(c, s, refresh) {
-  const { plan } = s, even = !plan.moveCount && !plan.unmet.length && !s.findings?.length;
+  const { plan } = s, settled = !plan.moveCount && !plan.unmet.length && !s.findings?.length;
+  const offline = plan.before.some((l) => l.offline), even = settled && !s.partial && !offline;
   const confirm = () => dialog('Execute the plan', (close) => form('Execute', h('p', null, cost(plan) + ' The balancer updates the plan before it starts.'), async () => {
     await c.send('POST', '/balancer/moldau/execute', { kind: s.kind });
     close();
     await refresh();
   }, button('Cancel', close)));
   const mode = s.mode ? `The balancer ${s.mode === 'auto' ? 'acts automatically' : 'only proposes'}.` : 'No balancer is connected. To execute a plan, run moldau cluster rebalance --execute.';
+  const verdict = even ? 'The cluster is balanced'
+    : s.partial ? 'No move improves the balance of your topics' : 'No move improves the balance';
   return h('div', { class: 'card health' }, h('span', { class: even ? 'dot' : 'dot warn' }),
-    h('div', { class: 'grow' }, h('strong', null, plan.moveCount ? `Proposed plan: ${count(plan.moveCount, 'move')}` : even ? 'The cluster is balanced' : 'No move improves the balance'),
+    h('div', { class: 'grow' }, h('strong', null, plan.moveCount ? `Proposed plan: ${count(plan.moveCount, 'move')}` : verdict),
       h('div', { class: 'muted' }, plan.moveCount ? cost(plan) + ' ' : null, mode)),
     s.mode && plan.moveCount && c.may('cluster:alter') ? button('Execute plan', confirm, { class: 'main', 'data-key': 'execute' }) : null);
 }

@@ -19,14 +19,17 @@ function path(points, width, height, top, from, to) {
 /**
  * Creates a sparkline for a table row.
  * @param {Point[] | null} points
- * @param {string} [color] A color class of the style sheet.
+ * @param {string} color A color class of the style sheet.
+ * @param {{line: Point[] | null}[]} rows All rows of the table, which share the time axis.
  */
-export function sparkline(points, color = 'accent') {
+export function sparkline(points, color, rows) {
   const image = svg('svg', { class: 'spark', viewBox: '0 0 96 24', 'aria-hidden': 'true' });
   if (points && points.length > 1) {
     const top = Math.max(...points.map((p) => p.v)) * 1.05 || 1;
     const flat = points.every((p) => p.v === 0);
-    image.append(svg('path', { d: path(points, 96, 22, top, points[0].t, points[points.length - 1].t), fill: 'none', class: 'line ' + (flat ? 'muted' : color) }));
+    const times = rows.flatMap(({ line }) => (line?.length ? [line[0].t, line[line.length - 1].t] : []));
+    const d = path(points, 96, 22, top, Math.min(...times), Math.max(...times));
+    image.append(svg('path', { d, fill: 'none', class: 'line ' + (flat ? 'muted' : color) }));
   }
   return image;
 }

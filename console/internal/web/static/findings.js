@@ -13,8 +13,22 @@ const causesShownMax = 3;
 /** @type {Set<string>} The checks that the user has unfolded. Polling replaces their elements. */
 const unfolded = new Set();
 
-/** @param {Context} c @param {Issue[]} issues */
-export const findings = (c, issues) => [...new Set(issues.map((issue) => issue.check))].map((check) => group(c, issues.filter((issue) => issue.check === check)));
+/**
+ * Shows the findings. With several checks, each takes one line until the user opens it, so the charts stay in view.
+ * @param {Context} c @param {Issue[]} issues
+ */
+export function findings(c, issues) {
+  const groups = [...Map.groupBy(issues, (issue) => issue.check).values()];
+  if (groups.length < 2) return groups.map((list) => group(c, list));
+  return h('div', { class: 'card finding-list' }, groups.map((list) => {
+    const [first] = list, key = 'line ' + first.check;
+    const details = h('details', { open: unfolded.has(key), ontoggle: () => unfolded[details.open ? 'add' : 'delete'](key) },
+      h('summary', null, h('b', { class: first.level }, severities[first.level], ': '), first.text,
+        list.length > 1 ? h('small', { class: 'nowrap' }, ` and ${list.length - 1} more`) : null),
+      group(c, list));
+    return details;
+  }));
+}
 
 /**
  * Shows the findings of one check, and their common remedy once.

@@ -1,16 +1,19 @@
 // The flame graph. Callers are above their callees, and the width of a frame is its share of the profile.
 import { h, render } from './dom.js';
 import { count } from './format.js';
+import { shareOf } from './profile-words.js';
 
 /** @typedef {{kind: string, from: number, to: number, functions: string[], labelSets: Record<string, string>[], stacks: {f: number[], l: number, v: number}[]}} Profile */
 
 /**
  * A function at one position of the call tree. `value` and `base` are rates in the profile and in the one that it is compared with.
- * @typedef {{name: string, value: number, base: number, self: number, selfBase: number, parent?: Frame, children: Map<string, Frame>}} Frame
+ * The first row of a CPU profile has shares, such as Disk, instead of functions.
+ * @typedef {{name: string, value: number, base: number, self: number, selfBase: number, parent?: Frame,
+ *   children: Map<string, Frame>, share?: boolean}} Frame
  */
 
 const rowPx = 20, widthMin = 0.002; // Narrower frames appear when the user zooms in.
-const textWidthMin = 0.02;
+const textWidthMin = 0.04;
 
 /** @param {string} name @param {Frame} [parent] @returns {Frame} */
 const newFrame = (name, parent) => ({ name, value: 0, base: 0, self: 0, selfBase: 0, parent, children: new Map() });
@@ -29,9 +32,11 @@ export function callTree(profile, baseline, passes) {
     for (const stack of p.stacks.filter(({ l }) => passes(p.labelSets[l]))) {
       const rate = stack.v / seconds(p);
       let frame = root;
-      for (const name of stack.f.map((i) => p.functions[i])) {
+      const share = p.kind === 'cpu' ? [shareOf(p.labelSets[stack.l]).name] : []; // Go does not label allocations.
+      for (const name of [...share, ...stack.f.map((i) => p.functions[i])]) {
         frame[total] += rate;
         const child = frame.children.get(name) ?? newFrame(name, frame);
+        child.share = frame === root && share.length > 0;
         frame.children.set(name, child);
         frame = child;
       }
@@ -46,6 +51,10 @@ export function callTree(profile, baseline, passes) {
 
 /** Returns the name of a function without the directories of its package. @param {string} name */
 export const shortName = (name) => name.replace(/^(?:[\w.~%-]+\/)+/, '');
+
+/** Puts a function before its package and type, because a narrow frame cuts the end. @param {string} name */
+const frameName = (name) => shortName(name).replace(/^([\w%-]+)\.(?:\(\*?(\w+)(?:\[.*\])?\)\.)?(.+)$/,
+  (_, pkg, type, rest) => `${rest} · ${pkg}${type ? '.' + type : ''}`);
 
 /** @param {string} name @param {string} search In lower case. */
 export const matches = (name, search) => !!search && name.toLowerCase().includes(search);
@@ -81,16 +90,19 @@ export function flameGraph(root, { compared, describe }) {
   let zoomed = root, search = '';
   /** @param {Frame} frame @param {number} depth @param {number} left @param {number} width @param {number} [folded] The number of hidden callers. */
   const place = (frame, depth, left, width, folded) => {
-    const classes = [compared ? change(frame) : origin(frame.name), search && (frame !== root && matches(frame.name, search) ? 'match' : 'faded')];
+    const color = compared ? change(frame) : frame.share ? 'same share' : origin(frame.name);
+    const text = frame.share ? frame.name : frameName(frame.name);
+    const classes = [color, search && (frame !== root && matches(frame.name, search) ? 'match' : 'faded')];
     const style = { top: `${depth * rowPx}px`, left: `${left * 100}%`, width: `${width * 100}%` };
     const props = { class: classes.join(' '), style, 'data-key': frame === zoomed ? 'zoomed' : null };
     frames.set(width < textWidthMin ? h('button', { ...props, tabindex: -1, 'aria-label': frame.name })
-      : h('button', props, shortName(frame.name), folded ? h('i', null, ` +${count(folded, 'caller')}`) : null), frame);
+      : h('button', props, text, folded ? h('i', null, ` +${count(folded, 'caller')}`) : null), frame);
   };
   /** Places a frame and its callees, and returns the number of rows. @param {Frame} frame @param {number} depth @param {number} left @returns {number} */
   const layOut = (frame, depth, left) => {
     let folded = 0;
-    for (let next; frame !== zoomed && !matches(frame.name, search) && (next = soleCallee(frame)); folded++) frame = next;
+    const stays = () => frame === zoomed || frame.share || matches(frame.name, search);
+    for (let next; !stays() && (next = soleCallee(frame)); folded++) frame = next;
     place(frame, depth, left, frame.value / zoomed.value, folded);
     let rows = depth + 1;
     for (const child of [...frame.children.values()].sort((a, b) => b.value - a.value)) {

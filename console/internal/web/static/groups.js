@@ -29,8 +29,8 @@ export function show(c) {
       g.error ? h('span', { class: 'tag bad' }, g.error) : g.state,
       g.type,
       ...(data.counting ? ['…', '…', '…', '…'] : [number(g.members), number(g.topics), number(g.lag), lagBadge(g)]),
-      rate(g.rate) + '/s',
-      sparkline(g.line, g.behind.ms > lagWarningMs ? 'bad' : 'accent'),
+      rate(g.rate) + (g.rate < 0 ? '' : '/s'),
+      sparkline(g.line, g.behind.ms > lagWarningMs ? 'bad' : 'accent', data.groups),
     ]), { ...state, label: 'Consumer groups' }), pager(state.from, data.groups.length, data.total, state.seek)];
   });
   return [h('div', { class: 'page' }, h('h1', null, 'Consumer groups'), h('div', { class: 'actions' }, filter)), box];

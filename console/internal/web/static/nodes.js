@@ -81,11 +81,12 @@ function showBroker(c, id) {
 /** @param {Brokers} data @param {number} id @returns {Child} */
 function brokerSummary({ nodes, controller, quorum }, id) {
   const b = nodes?.find((n) => n.id === id), member = quorum?.members.find((m) => m.id === id);
-  if (!b) return h('p', { class: 'note bad' }, 'No broker with this ID is in service.');
+  if (!b) return h('p', { class: 'note bad' }, 'The cluster has no broker with this ID.');
   const role = id === controller ? 'active controller' : member?.voter ? 'standby controller' : member ? 'broker only' : null;
   return [
     h('p', null, h('code', { class: 'wrap' }, `${b.host}:${b.port}`), ' ', b.rack ? [h('span', { class: 'tag' }, `rack ${b.rack}`), ' '] : null,
       role ? h('span', { class: 'tag on' }, role) : null),
+    b.down ? h('p', { class: 'note bad' }, `The broker ${b.down}.`) : null,
     b.trouble ? h('p', { class: 'note bad wrap' }, b.trouble) : null,
     h('div', { class: 'grid' },
       figure('Leaders', number(b.leads), `of ${count(b.replicas, 'replica')}`),

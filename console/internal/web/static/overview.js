@@ -17,22 +17,26 @@ export function show(c) {
     findings(c, o.verdict.notes),
     h('div', { class: 'grid' },
       stat('Messages in', messagesIn(o), 'per second'),
-      stat('Topics', number(o.topics), `${messageCount(o.records, true)} messages, ${count(o.groups, 'group').replace(' ', '\u00a0')}`),
-      stat('Total size', bytes(o.bytes), 'including replicas'),
+      stat('Topics', number(o.topics), messages(o) + count(o.groups, 'group').replace(' ', '\u00a0')),
+      stat('Total size', bytes(o.bytes), o.nodes?.some((b) => b.down) ? 'on the running brokers' : 'including replicas'),
       o.daysLeft === null
         ? stat('Free disk space', o.counting ? '…' : bytes(leastFree(o.nodes ?? [])), 'on the fullest broker')
-        : stat('Disk full in', o.daysLeft > 365 ? 'over a year' : duration(o.daysLeft * 86400e3), 'at the current rate'),
+        : stat('Disk full in', o.daysLeft > 365 ? 'over a year' : duration(o.daysLeft * 86400e3), 'with the current growth and retention'),
       o.backup?.enabled ? stat('Newest backup', o.backup.ageMs < 0 ? 'none' : duration(o.backup.ageMs), o.backup.ageMs < 0 ? 'yet' : 'ago') : null),
     void render(brokers, brokerTable(c, o)),
   ], 3000); // As often as the charts.
   return [h('div', { class: 'page' }, h('h1', null, 'Overview'), h('small', null, 'Refreshes automatically')), box, performanceCharts(c), brokers];
 }
 
+/** @param {Overview} o */
+const messages = ({ records }) => (records === -1 ? '' : `${messageCount(records, true)} messages, `);
+
 /**
  * Formats the current produce rate. The console's first samples are 0, because a rate needs two end offsets of a topic.
  * @param {Overview} o
  */
-function messagesIn({ counting, written }) {
+function messagesIn({ counting, written, records }) {
+  if (records === -1) return 'unknown';
   const samples = written ?? [], latest = samples.at(-1)?.v ?? 0;
   return counting || (latest === 0 && samples.length < 3) ? '…' : rate(latest);
 }
@@ -55,10 +59,11 @@ export function brokerTable(c, { nodes, controller, stale }) {
   return table(['Broker', { text: 'Leaders', class: 'num' }, { text: 'Replicas', class: 'num hide-s' }, { text: 'Log size', class: 'num' }, { text: 'Disk usage', class: 'num' }],
     (nodes ?? []).map((b) => [
       [
-        h('span', { class: 'dot ' + (stale ? 'unknown' : b.trouble ? 'bad' : 'good') }), ' ',
+        h('span', { class: 'dot ' + (stale ? 'unknown' : b.down || b.trouble ? 'bad' : 'good') }), ' ',
         h('a', { href: link(c, 'nodes', String(b.id)) }, h('b', null, String(b.id))), ' ',
         h('small', null, `${b.host}:${b.port}${b.rack ? ' · ' + b.rack : ''}`), ' ',
         b.id === controller ? h('span', { class: 'tag' }, 'controller') : null,
+        b.down ? h('span', { class: 'tag bad' }, 'down: ' + b.down) : null,
         b.trouble ? h('span', { class: 'tag bad' }, b.trouble) : null,
       ],
       number(b.leads), number(b.replicas), bytes(b.bytes),

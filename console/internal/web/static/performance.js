@@ -18,15 +18,19 @@ import { wallClock, zoneLabel } from './zone.js';
  * @property {string} name
  * @property {string} [url]
  * @property {number} [node]
- * @property {'ready' | 'unready' | 'down' | 'stopped'} state
+ * @property {'ready' | 'unready' | 'down' | 'unreachable' | 'stopped'} state
  * @property {string} [reason]
  * @property {number} startMs
  * @property {boolean} profiled
  * @property {number} cores
  * @property {number} memory
  */
-/** @typedef {{id: string, title: string, unit: string, lines: {name: string, process?: string, values: (number | null)[]}[]}} Chart */
-/** @typedef {{from: number, to: number, times: number[], charts: Chart[], marks: Mark[], processes: Process[]}} Charts */
+/** @typedef {{name: string, process?: string, tone?: string, values: (number | null)[]}} ChartLine */
+/** @typedef {{id: string, title: string, unit: string, lines: ChartLine[]}} Chart */
+/**
+ * @typedef {{from: number, to: number, times: number[], charts: Chart[], marks: Mark[], processes: Process[],
+ *   omitted?: Record<string, number | undefined>}} Charts
+ */
 
 const short = new Intl.NumberFormat('en', { maximumSignificantDigits: 3, maximumFractionDigits: 3, roundingPriority: 'lessPrecision' });
 
@@ -125,13 +129,14 @@ function explain(c, data, chart, process, from, to) {
  * @param {Context} c @param {Charts} data @param {Chart} chart @param {boolean} linked Whether lines link to their processes.
  * @returns {PlotData}
  */
-export function plotData(c, { times, marks, processes }, chart, linked) {
-  const lines = chart.lines.map(({ name: reported, values, process }) => {
+export function plotData(c, { times, marks, processes, omitted }, chart, linked) {
+  const lines = chart.lines.map(({ name: reported, values, process, tone }) => {
     const named = processes.find((p) => p.name === reported), name = named ? processName(named) : reported;
-    const i = linked ? processes.findIndex((p) => p.id === process) : -1;
-    return i < 0 ? { name, values } : { name, values, color: processes.length <= 8 ? i : undefined, href: processLink(c, processes[i]) + query(timeRange(c)) };
+    const i = processes.findIndex((p) => p.id === process);
+    if (i < 0) return { name, values, tone };
+    return { name, values, color: i, href: linked ? processLink(c, processes[i]) + query(timeRange(c)) : undefined };
   });
-  return { title: chart.title, times, marks, lines, ...units[chart.unit] };
+  return { title: chart.title, times, marks, lines, omitted: omitted?.[chart.id], ...units[chart.unit] };
 }
 
 /** @param {Mark[]} marks */

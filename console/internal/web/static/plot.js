@@ -3,7 +3,7 @@
 import { h, render } from './dom.js';
 import { wallClock, zone, zoneLabel } from './zone.js';
 
-/** @typedef {{name: string, values: (number | null)[], href?: string, color?: number}} Line */
+/** @typedef {{name: string, values: (number | null)[], href?: string, color?: number, tone?: string}} Line */
 /** @typedef {{at: number, kind: string, text: string}} Mark */
 
 /**
@@ -14,6 +14,7 @@ import { wallClock, zone, zoneLabel } from './zone.js';
  * @property {(v: number) => string} format Formats a value with its unit.
  * @property {number[]} [steps] The distances that two labels of the y-axis may have.
  * @property {Mark[]} [marks]
+ * @property {number} [omitted] The number of lines that did not fit.
  * @property {[number, number]} [highlight] A time range to show as selected.
  * @property {(from: number, to: number) => void} [select] Receives the range that the user has dragged over or clicked.
  */
@@ -21,15 +22,19 @@ import { wallClock, zone, zoneLabel } from './zone.js';
 const height = 150, colors = 8;
 const clickMs = 10_000; // A click selects this much time on both sides.
 
-/** Returns the value of a color variable of the style sheet, which a canvas cannot resolve. @param {Element} within @param {string} name */
-function resolve(within, name) {
-  const probe = within.appendChild(h('i', { style: { color: `var(${name})` } })), { color } = getComputedStyle(probe);
+/** Resolves a CSS color, which a canvas cannot do. @param {Element} within @param {string} css */
+function resolve(within, css) {
+  const probe = within.appendChild(h('i', { style: { color: css } })), { color } = getComputedStyle(probe);
   probe.remove();
   return color;
 }
 
-/** @param {Line} line @param {number} i */
-const colorOf = (line, i) => `--series-${(line.color ?? i) % colors}`;
+/** Returns a CSS color. After the palette, the golden angle keeps hues apart. @param {Line} line @param {number} i */
+function colorOf({ tone, color }, i) {
+  const n = color ?? i, hue = Math.round(n * 137.5) % 360, shade = n % 2 * 12;
+  if (tone || n < colors) return `var(--${tone ?? 'series-' + n})`;
+  return `light-dark(hsl(${hue} 50% ${36 + shade}%), hsl(${hue} 50% ${60 + shade}%))`;
+}
 
 /** A chart with a legend. It loads the library on first use, and holds a canvas only while it is in the document. */
 export class Plot extends HTMLElement {
@@ -69,7 +74,8 @@ export class Plot extends HTMLElement {
 
   /** Shows new data. The cursor and a selection in progress remain. @param {PlotData} data */
   update(data) {
-    const shape = (/** @type {PlotData} */ d) => JSON.stringify(d.lines.map((line, i) => [line.name, line.href, colorOf(line, i)]));
+    const shape = (/** @type {PlotData} */ d) => JSON.stringify(
+      [d.omitted, d.lines.map((line, i) => [line.name, line.href, colorOf(line, i)])]);
     const same = shape(data) === shape(this.#data);
     this.#data = data;
     if (!same) {
@@ -84,7 +90,7 @@ export class Plot extends HTMLElement {
     const { uPlot } = await import('./third-party/uplot.js');
     if (!this.isConnected) return;
     this.#plot?.destroy();
-    const { times, lines, steps, select } = this.#data, muted = resolve(this, '--muted');
+    const { times, lines, steps, select } = this.#data, muted = resolve(this, 'var(--muted)');
     const axis = { stroke: muted, font: '11px system-ui, sans-serif', ticks: { show: false }, gap: 4 };
     const plot = this.#plot = new uPlot({
       width: this.#area.clientWidth, height, ms: 1, padding: [8, 26, 0, 0], legend: { show: false },
@@ -92,8 +98,8 @@ export class Plot extends HTMLElement {
       cursor: { y: false, sync: { key: 'page', filters: { pub: (type) => type === 'mousemove' || type === 'mouseleave' } }, drag: { x: !!select, setScale: false, dist: 4 } },
       scales: { y: { range: (_, __, max) => [0, max * 1.08 || 1] } },
       axes: [
-        { ...axis, size: 26, gap: 9, space: 80, grid: { show: false }, values: (_, all, __, ___, step) => all.map((at) => wallClock(at).slice(11, step < 60_000 ? 19 : 16)) },
-        { ...axis, size: 66, space: 26, incrs: steps, grid: { stroke: resolve(this, '--line'), width: 1 }, values: (_, all) => all.map((v) => this.#data.format(v)) },
+        { ...axis, size: 26, gap: 9, space: 54, grid: { show: false }, values: (_, all, __, ___, step) => all.map((at) => wallClock(at).slice(11, step < 60_000 ? 19 : 16)) },
+        { ...axis, size: 66, space: 26, incrs: steps, grid: { stroke: resolve(this, 'var(--line)'), width: 1 }, values: (_, all) => all.map((v) => this.#data.format(v)) },
       ],
       series: [{}, ...lines.map((line, i) => {
         const stroke = resolve(this, colorOf(line, i));
@@ -132,7 +138,8 @@ export class Plot extends HTMLElement {
 
   #renderLegend() {
     render(this.#legend, this.#data.lines.map((line, i) => h('li', null,
-      h('i', { style: { background: `var(${colorOf(line, i)})` } }), line.href ? h('a', { href: line.href }, line.name) : h('span', null, line.name), ' ', h('b'))));
+      h('i', { style: { background: colorOf(line, i) } }), line.href ? h('a', { href: line.href }, line.name) : h('span', null, line.name), ' ', h('b'))),
+    this.#data.omitted ? h('li', null, `${this.#data.omitted} more not shown`) : null);
     this.#showValues();
   }
 

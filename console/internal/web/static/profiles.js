@@ -10,11 +10,11 @@ import { bytes } from './format.js';
 import { apiUrl, empty, link, navigate, poll, table, updateQuery } from './page.js';
 import { cpu, highest, period, plotData, processLink, processName, processPicker, rangePicker, timeRange, withQuery } from './performance.js';
 import { Plot } from './plot.js';
+import { shareOf, withRequestTypes } from './profile-words.js';
 
 /** @typedef {{charts: Charts, process?: Process, profile?: Profile, baseline?: Profile, failure?: string, from: number, to: number}} Loaded */
 
 const hourMs = 3600e3, functionsMax = 15, labelsMax = 8;
-const labelNames = { query: 'Query', connector: 'Connector', room: 'Subsystem' };
 /** The earlier times to compare with. `before` is the period that ends where the selected one starts. */
 const shifts = [['before', 'the period before'], ['300000', '5 min earlier'], ['900000', '15 min earlier'], ['1800000', '30 min earlier']];
 
@@ -47,7 +47,8 @@ async function load(c) {
   if (!id) charts = await c.get('/charts' + query({ process: process.id, last: hourMs }));
   updateQuery({ process: process.id });
   /** @type {(process: string, shift: number) => Promise<Profile>} */
-  const get = (process, shift) => c.get('/profile' + query({ process, kind: kindOf(c), from: from - shift, to: to - shift }));
+  const get = async (process, shift) => withRequestTypes(
+    await c.get('/profile' + query({ process, kind: kindOf(c), from: from - shift, to: to - shift })));
   try {
     const profile = await get(process.id, 0);
     const before = to - (profile.from || from); // The profile can start before the range.
@@ -91,21 +92,15 @@ function view(c, { charts, process, profile, baseline, failure, from, to }, acti
  * @param {Profile} profile
  */
 function labelRates(profile) {
-  /** @type {Map<string, {id: string, kind: string, name: string, rate: number}>} */
+  /** @type {Map<string, {id: string, kind: string, name: string, about: string, rate: number}>} */
   const all = new Map();
   for (const stack of profile.stacks) {
-    const labels = profile.labelSets[stack.l], id = labelOf(labels);
-    const entry = all.get(id) ?? { id, kind: Object.entries(labelNames).find(([name]) => labels[name])?.[1] ?? '', name: id.replace(/^\w*=/, '') || 'Go runtime', rate: 0 };
+    const share = shareOf(profile.labelSets[stack.l]), { id } = share;
+    const entry = all.get(id) ?? { ...share, rate: 0 };
     entry.rate += stack.v / seconds(profile);
     all.set(id, entry);
   }
   return [...all.values()].sort((a, b) => b.rate - a.rate);
-}
-
-/** Returns the most specific label. @param {Record<string, string>} labels */
-function labelOf(labels) {
-  const name = Object.keys(labelNames).find((key) => labels[key]);
-  return name ? `${name}=${labels[name]}` : '=';
 }
 
 /**
@@ -119,19 +114,20 @@ function explorer(c, profile, requested, timeline, comparison) {
   const graphBox = h('div'), functionBox = h('div'), labelBox = h('ul', { class: 'shares' }), found = h('small', { role: 'status' });
   const search = h('input', { type: 'search', placeholder: 'Search functions', 'aria-label': 'Search functions', value: c.query.get('find') ?? '', oninput: () => find() });
   const filter = h('select', { 'aria-label': 'Filter', onchange: () => draw(filter.value) },
-    h('option', { value: '' }, 'All samples'), rates.map(({ id, kind, name }) => h('option', { value: id }, `${kind} ${name}`)));
+    h('option', { value: '' }, 'All samples'), rates.map(({ id, kind, name }) => h('option', { value: id }, `${name} ${kind}`)));
   let find = () => {};
   /** @param {string} label */
   const draw = (label) => {
     filter.value = label;
     updateQuery({ label });
-    const root = callTree(profile, baseline, (labels) => !label || labelOf(labels) === label);
+    const root = callTree(profile, baseline, (labels) => !label || shareOf(labels).id === label);
     const describe = (/** @type {Frame} */ f) => `${percent(f.value / root.value)} · ${format(f.value)}` + (baseline ? ` · compared with ${format(f.base)}` : '');
     const graph = flameGraph(root, { compared: !!baseline, describe });
     render(graphBox, graph.element);
-    render(labelBox, rates.slice(0, labelsMax).map(({ id, kind, name, rate }) => h('li', null,
+    render(labelBox, rates.slice(0, labelsMax).map(({ id, kind, name, about, rate }) => h('li', null,
       h('button', { 'aria-pressed': String(id === label), 'data-key': id, onclick: () => draw(id === label ? '' : id) },
-        h('span', { title: name }, name, ' ', h('small', null, kind.toLowerCase())), usageBar(Math.min(rate / total, 1), percent(rate / total)), h('b', null, percent(rate / total))))));
+        h('span', { title: `${name}: ${about}` }, name, ' ', h('small', null, kind || about.replace(/^./, (s) => s.toLowerCase()))),
+        usageBar(Math.min(rate / total, 1), percent(rate / total)), h('b', null, percent(rate / total))))));
     find = () => {
       const text = search.value.trim().toLowerCase();
       updateQuery({ find: search.value });

@@ -22,7 +22,7 @@ export function show(c) {
       g.error ? h('span', { class: 'tag bad' }, g.error) : g.state,
       ...(data.counting ? ['…', '…', '…', '…'] : [number(g.members), number(g.inFlight?.acquired ?? -1), number(g.lag), lagBadge(g)]),
       rate(g.rate) + '/s',
-      sparkline(g.line, 'accent'),
+      sparkline(g.line, 'accent', data.groups),
     ]), { ...state, label: 'Queues' }), pager(state.from, data.groups.length, data.total, state.seek)];
   });
   return [h('div', { class: 'page' }, h('h1', null, 'Queues'), h('div', { class: 'actions' }, filter)), box];

@@ -7,7 +7,10 @@ import { empty, link, poll, table } from './page.js';
 import { cpu, performanceCharts, processLink, serviceName } from './performance.js';
 import { figure } from './summary.js';
 
-const states = { ready: ['good', 'Ready'], unready: ['warn', 'Not ready'], down: ['bad', 'Down'], stopped: ['unknown', 'Stopped'] };
+const states = {
+  ready: ['good', 'Ready'], unready: ['warn', 'Not ready'], down: ['bad', 'Down'], stopped: ['unknown', 'Stopped'],
+  unreachable: ['bad', 'Unreachable'],
+};
 
 /** @param {Process} p */
 const state = (p) => h('span', { class: 'nowrap' }, h('span', { class: 'dot ' + states[p.state][0] }), ' ', states[p.state][1]);

@@ -144,7 +144,9 @@ function partitionRow(p, atMost, hasLeaderRacks) {
     p.leader < 0 ? h('span', { class: 'tag bad' }, 'none') : [String(p.leader), hasLeaderRacks || p.leader === p.replicas[0] ? null : [' ', h('small', null, 'not preferred')]],
     p.replicas.join(', '),
     isr.length < p.replicas.length ? h('span', { class: 'tag warn' }, isr.join(', ') || 'none') : isr.join(', '),
-    number(p.start), number(p.end), messageCount(p.end - p.start, atMost), bytes(p.bytes),
+    ...(p.outdated ? ['unknown', 'unknown', 'unknown']
+      : [number(p.start), number(p.end), messageCount(p.end - p.start, atMost)]),
+    bytes(p.bytes),
   ];
 }
 

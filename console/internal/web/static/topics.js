@@ -3,7 +3,7 @@
 /** @import { TopicList, TopicRow } from './types.js' */
 import { sparkline } from './charts.js';
 import { breakable, button, h } from './dom.js';
-import { bytes, count, messageCount, number, rate, retention, timeLag } from './format.js';
+import { bytes, count, messageCount, number, perSecond, retention, timeLag } from './format.js';
 import { empty, link, list, pager, table } from './page.js';
 import { createTopic } from './topic-create.js';
 import { show as showTopic } from './topic.js';
@@ -24,19 +24,19 @@ export function show(c) {
       { text: 'Name', class: 'name' }, { text: 'Partitions', class: 'num hide-s', sort: 'partitions' }, { text: 'Messages', class: 'num hide-s', sort: 'records' },
       { text: 'Size', class: 'num hide-s', sort: 'bytes' }, { text: 'Messages in', class: 'num', sort: 'rate' }, { text: 'Last hour', class: 'hide-s' },
       { text: 'Retention', class: 'hide-s nowrap' }, { text: 'Consumers', sort: 'behind' },
-    ], data.topics.map((t) => topicRow(c, t, data.counting)), { ...state, label: 'Topics' }), pager(state.from, data.topics.length, data.total, state.seek)];
+    ], data.topics.map((t) => topicRow(c, t, data)), { ...state, label: 'Topics' }), pager(state.from, data.topics.length, data.total, state.seek)];
   });
   const internal = h('input', { type: 'checkbox', checked: !!params.internal, onchange: () => change({ internal: internal.checked ? '1' : '', from: 0 }) });
   return [h('div', { class: 'page' }, h('h1', null, 'Topics'), total,
     h('div', { class: 'actions' }, h('label', { class: 'check' }, internal, 'Internal'), filter, createButton())), box, createsSome];
 }
 
-/** @param {Context} c @param {TopicRow} t @param {boolean} counting */
-const topicRow = (c, t, counting) => [
+/** @param {Context} c @param {TopicRow} t @param {TopicList} list */
+const topicRow = (c, t, { counting, topics }) => [
   [h('a', { href: link(c, 'topics', t.name) }, h('b', null, breakable(t.name))), t.internal ? [' ', h('span', { class: 'tag' }, 'internal')] : null, t.trouble ? [' ', h('span', { class: 'tag bad' }, t.trouble)] : null],
   number(t.partitions), messageCount(t.records, t.atMost),
   [bytes(t.bytes), t.remoteBytes ? h('div', { class: 'muted' }, `${bytes(t.remoteBytes)} in the store`) : null],
-  rate(t.rate) + '/s', sparkline(t.line, t.rate ? 'accent' : 'muted'),
+  perSecond(t.rate), sparkline(t.line, t.rate > 0 ? 'accent' : 'muted', topics),
   t.cleanup?.includes('compact') ? 'compacted' : t.retention ? retention(t.retention) : '',
   [
     counting ? '…' : t.groups ? h('span', { class: 'nowrap' }, count(t.groups, 'group')) : h('small', null, 'none'),

@@ -11,7 +11,16 @@
 /** @typedef {{clusters: ClusterSummary[], user: string, leaves: boolean, readOnly: boolean}} Session `leaves` is true if the user can sign out. */
 /** @typedef {{password: boolean, provider?: string}} SignInMethods */
 /** @typedef {{hits: {page: 'topic' | 'group', name: string}[]}} NameSearch */
-/** @typedef {{changes: {at: number, who: string, did: string, what: string, error?: string}[]}} Activity */
+/**
+ * @typedef {{at: number, node: string, principal: string, host: string, request: string, resource?: string,
+ *   name?: string, allowed: boolean, error?: string, settings?: string, values?: string, count: number}} AuditLine
+ */
+/**
+ * @typedef {object} Activity It has either the audit log, or the other properties.
+ * @property {{lines: AuditLine[], older?: string}} [audit]
+ * @property {string} [auditError]
+ * @property {{at: number, who: string, did: string, what: string, values?: string, error?: string}[]} [changes]
+ */
 
 // Overview and brokers.
 
@@ -32,6 +41,7 @@
  * @property {number} total
  * @property {number} free
  * @property {string} trouble The errors of its log directories.
+ * @property {string} [down] Why the broker is out of service.
  * @property {LogDir[] | null} dirs
  */
 
@@ -92,7 +102,10 @@
  */
 
 /** @typedef {{topics: TopicRow[], total: number, hidden: number, counting: boolean}} TopicList */
-/** @typedef {{partition: number, leader: number, replicas: number[], isr: number[] | null, start: number, end: number, bytes: number, tier?: Tier}} Partition */
+/**
+ * @typedef {{partition: number, leader: number, replicas: number[], isr: number[] | null, start: number,
+ *   end: number, bytes: number, tier?: Tier, outdated?: boolean}} Partition
+ */
 /** @typedef {{localBytes: number, remoteBytes: number, localStartOffset: number, uploadLag: number, leader: {storeUp: boolean, cacheHits: number, cacheMisses: number}}} Tier */
 
 /**
@@ -249,7 +262,8 @@
 /** @typedef {{reason: string, moves: number, blocked?: string, waiting?: string}} BalanceFinding */
 /**
  * @typedef {{plan: BalancePlan, progress?: BalanceProgress | null, mode?: string, kind?: string, error?: string,
- *   findings?: BalanceFinding[], task?: BalanceTask | null, history?: BalanceTask[]}} BalanceStatus
+ *   findings?: BalanceFinding[], task?: BalanceTask | null, history?: BalanceTask[],
+ *   partial?: boolean, balancerError?: string}} BalanceStatus
  */
 
 // Backups.

@@ -1,0 +1,187 @@
+package api
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/audit"
+	"github.com/moldau/moldau/console/records"
+	"github.com/moldau/moldau/console/watch"
+	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/service"
+)
+
+const (
+	// auditScanMax limits the lines of a partition that one request reads, in steps of auditStep.
+	auditScanMax, auditStep = 20_000, 500
+	auditTimeout            = 10 * time.Second
+)
+
+// auditLine is a line of the audit log.
+type auditLine struct {
+	audit.Entry
+	At   int64  `json:"at"`
+	Node string `json:"node"`
+}
+
+// auditPage is a part of the audit log, newest first.
+type auditPage struct {
+	Topic string      `json:"topic"`
+	Lines []auditLine `json:"lines"`
+	// Older is the parameter before of the next page: an offset for each partition. It is empty on the last page.
+	Older string `json:"older,omitempty"`
+}
+
+var errNoAuditTopic = errors.New("the cluster does not collect its audit log in a topic: " +
+	"set moldau.audit.file and moldau.audit.topic on each broker")
+
+// auditTopic returns the topic to which the brokers copy their audit logs. Its name is no secret, so the console's own
+// user reads it.
+func (r *request) auditTopic() (string, error) {
+	nodes := r.cluster.Watch.Glance(r.Context()).Nodes
+	i := slices.IndexFunc(nodes, func(n watch.Node) bool { return n.Down == "" })
+	if i < 0 {
+		return "", errors.New("no broker responds")
+	}
+	own := *r
+	own.client = r.cluster.Client
+	configs, err := own.configValues(admin.BrokerResource(nodes[i].ID))
+	if err == nil && configs["moldau.audit.topic"] == "" {
+		err = errNoAuditTopic
+	}
+	return configs["moldau.audit.topic"], err
+}
+
+// readAudit reads one page of the audit log with the caller's credentials.
+func (r *request) readAudit() (*auditPage, error) {
+	ctx, cancel := timeout.Context(r.Context(), r.api.Clock, auditTimeout)
+	defer cancel()
+	bounded := *r
+	bounded.Request = r.WithContext(ctx)
+	r = &bounded
+	topic, err := r.auditTopic()
+	if err != nil {
+		return nil, err
+	}
+	ends, starts, err := r.auditRange(topic)
+	if err != nil {
+		return nil, err
+	}
+	page := &auditPage{Topic: topic, Lines: []auditLine{}}
+	var cursor []string
+	hasOlder := false
+	for partition, end := range ends {
+		from, err := r.scanAudit(page, int32(partition), starts[partition], end)
+		if err != nil {
+			return nil, err
+		}
+		cursor = append(cursor, strconv.FormatInt(from, 10))
+		hasOlder = hasOlder || from > starts[partition]
+	}
+	if hasOlder {
+		page.Older = strings.Join(cursor, ",")
+	}
+	slices.SortStableFunc(page.Lines, func(a, b auditLine) int { return cmp.Compare(b.At, a.At) })
+	return page, nil
+}
+
+// auditRange returns the offsets that a page may read, by partition, if the caller may read the topic.
+func (r *request) auditRange(topic string) (ends, starts []int64, err error) {
+	if r.cluster.Signed {
+		may, err := service.CallerOf(r.Context()).May(r.Context(), kmsg.ACLOperationRead, topic)
+		if !may {
+			const denied = "it requires the Read permission on the topic in moldau.audit.topic"
+			return nil, nil, cmp.Or[error](err, httpError{http.StatusForbidden, denied})
+		}
+	}
+	if len(r.masksOf(topic)) > 0 {
+		return nil, nil, httpError{http.StatusForbidden, "its topic has masked fields (moldau.console.masks)"}
+	}
+	first, startErr := r.reader.ListStartOffsets(r.Context(), topic)
+	last, endErr := r.reader.ListEndOffsets(r.Context(), topic)
+	err = cmp.Or(startErr, endErr, first.Error(), last.Error())
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil, nil, fmt.Errorf("topic %s does not exist yet: the brokers' logs have the cause", topic)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("topic %s has no leader that responds", topic)
+	}
+	ends, starts = make([]int64, len(last[topic])), make([]int64, len(last[topic]))
+	last.Each(func(o kadm.ListedOffset) {
+		ends[o.Partition], starts[o.Partition] = o.Offset, first[topic][o.Partition].Offset
+	})
+	before := strings.FieldsFunc(r.URL.Query().Get("before"), func(c rune) bool { return c == ',' })
+	for i, text := range before[:min(len(before), len(ends))] {
+		offset, err := strconv.ParseInt(text, 10, 64)
+		if err != nil {
+			return nil, nil, badRequest("invalid parameter before: must be a list of offsets")
+		}
+		ends[i] = min(ends[i], offset)
+	}
+	return ends, starts, nil
+}
+
+// scanAudit reads a partition backward until it has found a page of lines, and returns the lowest offset that it
+// has covered.
+func (r *request) scanAudit(page *auditPage, partition int32, start, end int64) (from int64, err error) {
+	reader := records.Reader{Client: r.client, Topic: page.Topic, Memory: r.api.Memory, Decompressor: r.api.Decompressor}
+	kind, text := r.URL.Query().Get("kind"), strings.ToLower(r.URL.Query().Get("q"))
+	found := 0
+	for from = end; from > max(start, end-auditScanMax); {
+		step := make([]*records.Record, min(from-start, auditStep))
+		for i := range step {
+			step[i], err = reader.At(r.Context(), r.api.Clock, partition, from-int64(len(step)-i))
+			if err != nil {
+				return 0, err
+			}
+		}
+		for _, record := range slices.Backward(step) {
+			from--
+			line, isValid := parseAuditLine(record)
+			if isValid && line.matches(kind, text) {
+				page.Lines = append(page.Lines, line)
+				found++
+			}
+			if found == pageSize {
+				return from, nil
+			}
+		}
+	}
+	return from, nil
+}
+
+func parseAuditLine(record *records.Record) (line auditLine, isValid bool) {
+	if record == nil || json.Unmarshal(record.Value, &line.Entry) != nil {
+		return line, false
+	}
+	at, err := time.Parse(time.RFC3339, line.Time)
+	line.At, line.Node = at.UnixMilli(), string(record.Key)
+	return line, err == nil
+}
+
+// matches reports whether a line has a kind (changes by default, denials or logins), and contains a lower-case text.
+func (l *auditLine) matches(kind, text string) bool {
+	own := "changes"
+	switch {
+	case !l.Allowed:
+		own = "denials"
+	case l.Request == "SaslAuthenticate", l.Request == "TLSHandshake":
+		own = "logins"
+	case l.Request == kmsg.WriteTxnMarkers.Name(): // brokers send one for each transaction
+		return false
+	}
+	all := strings.Join([]string{l.Principal, l.Host, l.Request, l.Resource, l.Name, l.Settings, l.Values}, " ")
+	return own == cmp.Or(kind, "changes") && strings.Contains(strings.ToLower(all), text)
+}
