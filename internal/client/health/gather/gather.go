@@ -35,6 +35,8 @@ type Config struct {
 	// Restricted omits the requests that need a permission on the cluster, and reports them as denied.
 	// Repeated denials would fill the audit log.
 	Restricted bool
+	// NoController is set by a caller that knows that the quorum has no leader. It omits the requests that would hang.
+	NoController bool
 	// Connectors lists the connectors through Connect's REST API. It may be nil. Its result adds error
 	// messages to the workers' reports, so its failure leaves no gap.
 	Connectors func(context.Context) (map[string]connectclient.Entry, error)
@@ -93,8 +95,11 @@ func (g *gatherer) run(ctx context.Context) {
 		g.step(ctx, "the records of masked topics", g.masks)
 	}
 	// The broker forwards these requests. One that hangs delays all later requests on its connection.
-	g.privileged(ctx, "the quorum", g.quorum)
-	g.privileged(ctx, "backups", g.backup)
+	g.facts.NoController = g.NoController
+	if !g.NoController {
+		g.privileged(ctx, "the quorum", g.quorum)
+		g.privileged(ctx, "backups", g.backup)
+	}
 	all.Wait()
 	slices.SortFunc(g.facts.Gaps, func(a, b health.Gap) int { return cmp.Or(cmp.Compare(a.What, b.What), cmp.Compare(a.Why, b.Why)) })
 }
