@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -191,7 +192,10 @@ func newSignIn(h *service.Host) (*signin.Door, error) {
 func newClusters(h *service.Host, gate *watch.Gate) ([]*api.Cluster, error) {
 	add := func(name string, opts ...kgo.Opt) (*api.Cluster, error) {
 		opts = append(opts, kgo.RetryBackoffFn(backoff))
-		client, err := h.Client(append(append(opts, producerOptions()...), kgo.RetryTimeout(10*time.Second), kgo.RecordDeliveryTimeout(30*time.Second))...)
+		client, err := h.Client(slices.Concat(opts, producerOptions(), []kgo.Opt{
+			kgo.RequestRetries(2 * quickRetries), kgo.RetryTimeout(10 * time.Second),
+			kgo.RecordDeliveryTimeout(30 * time.Second),
+		})...)
 		if err != nil {
 			return nil, err
 		}

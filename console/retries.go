@@ -8,7 +8,7 @@ import (
 
 // quickRetries is the number of retries that follow almost at once. The client sends each to another broker, so
 // a page finds a live broker without a noticeable delay.
-const quickRetries = 6
+const quickRetries = 20
 
 // backoff returns the pause before a retry.
 func backoff(failures int) time.Duration {

@@ -136,7 +136,8 @@ func (r *request) auditRange(topic string) (ends, starts []int64, err error) {
 // scanAudit reads a partition backward until it has found a page of lines, and returns the lowest offset that it
 // has covered.
 func (r *request) scanAudit(page *auditPage, partition int32, start, end int64) (from int64, err error) {
-	reader := records.Reader{Client: r.client, Topic: page.Topic, Memory: r.api.Memory, Decompressor: r.api.Decompressor}
+	reader := records.Reader{Client: r.client, Topic: page.Topic}
+	reader.Memory, reader.Decompressor = r.api.Memory, r.api.Decompressor
 	kind, text := r.URL.Query().Get("kind"), strings.ToLower(r.URL.Query().Get("q"))
 	found := 0
 	for from = end; from > max(start, end-auditScanMax); {

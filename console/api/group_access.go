@@ -1,12 +1,30 @@
 package api
 
 import (
+	"context"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/console/watch"
 )
+
+// describableTopics returns the topics that the caller may describe. kadm would try only four brokers, which may all
+// be down.
+func (r *request) describableTopics(ctx context.Context) (map[string]bool, error) {
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, r.client)
+	if err != nil {
+		return nil, err
+	}
+	allowed := map[string]bool{}
+	for _, t := range resp.Topics {
+		if t.Topic != nil && t.ErrorCode != kerr.TopicAuthorizationFailed.Code {
+			allowed[*t.Topic] = true
+		}
+	}
+	return allowed, nil
+}
 
 // describableGroups returns the groups that the caller may describe. ListGroups returns all groups to a user
 // who may describe the cluster, whereas FindCoordinator checks each group.

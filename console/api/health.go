@@ -165,6 +165,7 @@ func (c *factCache) refresh(r *request, e *cachedFacts) {
 	ctx := context.WithoutCancel(r.Context()) // other requests use the result
 	may, err := service.CallerOf(ctx).MayDescribeCluster(ctx)
 	config := gather.Config{Client: r.client, Clock: r.api.Clock, Timeout: checkTimeout, Restricted: !may && err == nil}
+	config.NoController = r.cluster.Watch.Picture().NoQuorum
 	if r.cluster.Worker != nil {
 		worker := jsonapi.Endpoint{Name: "the worker", URL: "http://connect", HTTP: httpclient.Over(withCallerCredentials{r.cluster.Worker}, checkTimeout)}
 		config.Connectors = func(ctx context.Context) (map[string]connectclient.Entry, error) {

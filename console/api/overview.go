@@ -129,7 +129,7 @@ func visible(r *request, p *watch.Picture) (*watch.Picture, error) {
 	if r.client == r.cluster.Client {
 		return p, nil
 	}
-	listed, err := r.reader.ListTopicsWithInternal(r.Context())
+	listed, err := r.describableTopics(r.Context())
 	if err != nil {
 		return nil, err
 	}

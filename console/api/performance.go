@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/moldau/moldau/console/internal/usage"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/service"
@@ -84,13 +82,13 @@ func charts(r *request) (any, error) {
 // topicVisibility returns a function that reports whether the caller may describe a topic. The function
 // lists the topics on its first call. Charts must work during an outage, so a failure hides all topics.
 func (r *request) topicVisibility() func(topic string) bool {
-	list := sync.OnceValue(func() kadm.TopicDetails {
+	list := sync.OnceValue(func() map[string]bool {
 		ctx, cancel := timeout.Context(r.Context(), r.api.Clock, checkTimeout)
 		defer cancel()
-		topics, _ := r.reader.ListTopicsWithInternal(ctx)
+		topics, _ := r.describableTopics(ctx)
 		return topics
 	})
-	return func(topic string) bool { return r.client == r.cluster.Client || list().Has(topic) }
+	return func(topic string) bool { return r.client == r.cluster.Client || list()[topic] }
 }
 
 // messagesChart returns the produce rate of the caller's topics, which follows from their offsets.

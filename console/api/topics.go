@@ -85,8 +85,10 @@ func topics(r *request) (any, error) {
 			hidden++
 			continue
 		}
-		row := topicRow{Name: name, Internal: t.Internal, Partitions: len(t.Partitions), Replicas: t.Replicas, Bytes: t.Bytes, Rate: t.Rate, Trouble: t.Trouble, Remote: t.RemoteBytes}
-		row.Records = knownRecords(t)
+		row := topicRow{
+			Name: name, Internal: t.Internal, Partitions: len(t.Partitions), Replicas: t.Replicas,
+			Records: knownRecords(t), Bytes: t.Bytes, Rate: t.Rate, Trouble: t.Trouble, Remote: t.RemoteBytes,
+		}
 		for _, g := range t.Groups {
 			if p.Groups[g] != nil { // the caller may describe it
 				row.Groups++
@@ -208,7 +210,8 @@ func topic(r *request) (any, error) {
 		readers = append(readers, row)
 	}
 	return map[string]any{
-		"name": t.Name, "internal": t.Internal, "partitions": t.Partitions, "replicas": t.Replicas, "records": knownRecords(t), "bytes": t.Bytes, "remoteBytes": t.RemoteBytes, "rate": t.Rate,
+		"name": t.Name, "internal": t.Internal, "partitions": t.Partitions, "replicas": t.Replicas,
+		"records": knownRecords(t), "bytes": t.Bytes, "remoteBytes": t.RemoteBytes, "rate": t.Rate,
 		"atMost": t.Records > 0 && r.mayHaveGaps(t.Name), "trouble": t.Trouble, "groups": readers, "written": r.cluster.Watch.Written(t.Name, p.At-24*hourMs), "at": p.At, "nodes": len(p.Nodes), "stale": p.Stale,
 	}, nil
 }

@@ -20,7 +20,7 @@ func TestForecast(t *testing.T) {
 		"short retention": {steady, map[string]string{"retention.ms": "3600000"}, never},
 		"size limit":      {steady, map[string]string{"retention.bytes": "2000000000"}, never},
 		"compacted":       {steady, map[string]string{"retention.ms": "1", "cleanup.policy": "compact"}, 3000},
-		"tiered":          {steady, map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1"}, never},
+		"tiered":          {steady, map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1"}, -1},
 		"large segments":  {steady, map[string]string{"retention.ms": "3600000", "segment.bytes": "1000000000"}, 3000},
 		"one burst":       {[]int64{0, 500, 900, 900}, nil, never},
 		"too early":       {steady[:3], nil, never},

@@ -23,6 +23,16 @@ func (p *Picture) Down() []Node {
 // Degraded reports whether requests may fail or hang because nodes are down.
 func (p *Picture) Degraded() bool { return p.Stale || p.NoQuorum || len(p.Down()) > 0 }
 
+// readMetadata repeats the request for each broker that is down, because kadm tries only four of them.
+func (w *Watcher) readMetadata(ctx context.Context) (kadm.Metadata, error) {
+	meta, err := w.admin.Metadata(ctx)
+	down := len(w.downBrokers())
+	for try := 0; err != nil && try < down && down < len(w.members); try++ {
+		meta, err = w.admin.Metadata(ctx)
+	}
+	return meta, err
+}
+
 // readMembers returns the registered brokers. Metadata omits the fenced ones.
 func (w *Watcher) readMembers(ctx context.Context, meta *kadm.Metadata) []Node {
 	members := map[int32]Node{}
@@ -123,7 +133,7 @@ func keepGroups(groups, previous map[string]*Group) {
 	for name, old := range previous { //det:ok groups are independent
 		g := groups[name]
 		if g == nil || (g.Error != "" && g.Error != errTooManyOffsets.Error()) {
-			kept := &Group{Name: name, Type: old.Type, Offsets: old.Offsets, Flow: old.Flow}
+			kept := &Group{Name: name, State: "Unknown", Type: old.Type, Offsets: old.Offsets, Flow: old.Flow}
 			kept.Error, kept.Flow.Error = errNoCoordinator.Error(), errNoCoordinator.Error()
 			groups[name] = kept
 		}

@@ -91,8 +91,11 @@ func (w *Watcher) probe(ctx context.Context, address string) {
 		}()
 		silent := w.clock.Sleep(silenceMax, done)
 		if silent {
-			w.probes.Gate.block(address)
 			w.setResponds(address, false)
+			p := w.Picture()
+			if len(p.Down()) < len(p.Nodes) { // without another broker, requests can only wait
+				w.probes.Gate.block(address)
+			}
 		}
 		<-done
 		if err == nil || !silent { // a refused connection delays nobody

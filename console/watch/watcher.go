@@ -75,8 +75,8 @@ func New(admin *kadm.Client, dater Dater, on clock.Clock, log *slog.Logger, ever
 	w := &Watcher{
 		admin: admin, clock: on, log: log, every: every,
 		snapshot: &Picture{Trouble: "waiting for the first response from the cluster"}, next: make(chan struct{}),
-		ends: map[string]map[int32]*Series{}, written: map[string]*Series{}, lag: map[string]*Series{}, behind: map[string]*Series{},
-		unreachable: map[string]bool{},
+		ends: map[string]map[int32]*Series{}, written: map[string]*Series{},
+		lag: map[string]*Series{}, behind: map[string]*Series{}, unreachable: map[string]bool{},
 	}
 	w.ShareMemory(budget.WithLimit(budget.NoLimit), 1)
 	if dater != nil {
@@ -172,7 +172,7 @@ func (w *Watcher) fail(err error) {
 // poll takes a snapshot.
 func (w *Watcher) poll(ctx context.Context) error {
 	began := w.clock.Mono()
-	meta, err := w.admin.Metadata(ctx)
+	meta, err := w.readMetadata(ctx)
 	if err != nil {
 		return err
 	}
@@ -363,6 +363,9 @@ func (w *Watcher) measureGroup(g *Group, p, before *Picture) {
 	g.sum()
 	if g.Unknown || g.Error != "" {
 		g.Rate = -1
+	}
+	if g.Error != "" { // the group may have committed since
+		g.Behind = Lateness{}
 	}
 }
 

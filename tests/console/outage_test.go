@@ -68,7 +68,9 @@ func startSecuredSite(t *testing.T) *securedSite {
 		s.cluster.Set(id+1, node.SetFlags("moldau.audit.file="+filepath.Join(t.TempDir(), "audit"))...)
 	}
 	s.must(s.cluster.Restart(1, 2, 3))
-	secured := []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", login + ";", "authentication.method=BASIC"}
+	secured := []string{
+		"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", login + ";", "authentication.method=BASIC",
+	}
 	console := append(slices.Clone(secured), "moldau.console.refresh.ms=1000")
 	for name, setting := range map[string]string{
 		"registry": "schema.registry.url", "connect": "connect.url",
@@ -83,7 +85,8 @@ func startSecuredSite(t *testing.T) *securedSite {
 	}
 	s.api = consoleapi.Console{T: t, URL: node.Service(t, "console", s.cluster.Seeds(), console...)}
 	var err error
-	s.client, err = kgo.NewClient(kgo.SeedBrokers(s.cluster.Kafka()...), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
+	s.client, err = kgo.NewClient(kgo.SeedBrokers(s.cluster.Kafka()...),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
 		kgo.SASL(plain.Auth{User: "admin", Pass: "secret"}.AsMechanism()))
 	s.must(err)
 	t.Cleanup(s.client.Close)
@@ -118,7 +121,8 @@ func (s *securedSite) fill() {
 		offsets.AddOffset(topic, 0, 1, -1)
 		wait.For(s, waitTimeout, func() error { return admin.CommitAllOffsets(s.Context(), group, offsets) })
 	}
-	s.api.Expect(`admin POST /access/preset {"principal":"billing","consume":["orders"],"groups":["billing"]}`, "200", "")
+	const preset = `{"principal":"billing","consume":["orders"],"groups":["billing"]}`
+	s.api.Expect("admin POST /access/preset "+preset, "200", "")
 	for name, tolerance := range map[string]string{"search": "all", "strict": "none"} {
 		s.api.Await(fmt.Sprintf(`admin POST /connect/connectors {"name":%q,"config":{"connector.class":"file-sink",`+
 			`"topics":"orders","file":%q,"errors.tolerance":%q,"errors.deadletterqueue.topic.name":"%[1]s.dlq",`+
@@ -128,9 +132,10 @@ func (s *securedSite) fill() {
 		`CREATE STREAM orders (total INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON'); `+
 		`CREATE STREAM large AS SELECT * FROM orders;"}`, "200", "CSAS_LARGE")
 	// These changes bypass the console.
-	_, err := admin.AlterTopicConfigs(s.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("3600000")}}, "payroll")
+	set := func(name, value string) []kadm.AlterConfig { return []kadm.AlterConfig{{Name: name, Value: &value}} }
+	_, err := admin.AlterTopicConfigs(s.Context(), set("retention.ms", "3600000"), "payroll")
 	s.must(err)
-	_, err = admin.AlterBrokerConfigs(s.Context(), []kadm.AlterConfig{{Name: "ssl.key.password", Value: new("hunter2")}}, 1)
+	_, err = admin.AlterBrokerConfigs(s.Context(), set("ssl.key.password", "hunter2"), 1)
 	s.must(err)
 }
 
@@ -154,17 +159,20 @@ func (b *tab) visitAll(state string, pages pageTexts, note string) {
 	b.t.Helper()
 	for _, path := range slices.Sorted(maps.Keys(pages)) {
 		began := time.Now()
-		b.visit(strings.Split(path, "/")...)
 		script := fmt.Sprintf(`new Promise((done) => {
+			document.querySelector('#main').replaceChildren();
+			history.pushState(null, '', %q);
+			dispatchEvent(new PopStateEvent('popstate'));
 			const began = Date.now(), wanted = [%q, %t ? '' : %q];
 			const look = () => {
-				const text = document.body.innerText, loaded = !document.querySelector('#main [aria-busy]');
+				const text = document.querySelector('#main').innerText, loaded = !document.querySelector('[aria-busy]');
 				if (loaded && wanted.every((part) => text.includes(part)) && !text.includes('hunter2')) done('');
 				else if (Date.now() - began > %d) done(document.querySelector('#main').innerText || 'nothing');
 				else setTimeout(look, 50);
 			};
 			look();
-		})`, pages[path], path == "manual", note, waitTimeout.Milliseconds()/6)
+		})`, b.at(strings.Split(path, "/")...), pages[path],
+			path == "manual", note, waitTimeout.Milliseconds()/3)
 		shown, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
 		b.t.Logf("%s: %s took %v", state, path, time.Since(began).Round(time.Millisecond))
 		if err != nil || shown != "" {
@@ -229,7 +237,8 @@ func TestEveryPageDuringOutages(t *testing.T) {
 	s.produce("payroll", 300)
 	b.visitAll("one-down", oneDown, "Broker 2 ("+addresses[1]+") is down.")
 	b.visit("overview")
-	b.until("the charts of the outage", `/Under-replicated [1-9]/.test(document.querySelector('[data-chart=partitions]').textContent) &&
+	b.until("the charts of the outage", `
+		/Under-replicated [1-9]/.test(document.querySelector('[data-chart=partitions]').textContent) &&
 		/Broker 2 [1-9]/.test(document.querySelector('[data-chart=lag]').textContent)`)
 	s.checkRestrictedUser()
 

@@ -98,8 +98,8 @@ func totals(s worker.Stats) map[string]int64 {
 		skipped += n
 	}
 	return map[string]int64{
-		"records_per_second": s.Records, "skipped_per_second": skipped, "dropped_per_second": s.Skipped[worker.SkipError],
-		"dead_letters_per_second": s.DeadLetters, "retries_per_second": s.Retries,
+		"records_per_second": s.Records, "skipped_per_second": skipped, "retries_per_second": s.Retries,
+		"dropped_per_second": s.Skipped[worker.SkipError], "dead_letters_per_second": s.DeadLetters,
 	}
 }
 

@@ -23,7 +23,8 @@ func TestDeadNodeStaysUntilItIsRemoved(t *testing.T) {
 	add := func(now int64, underReplicated int, nodes []watch.Node, reports ...healthapi.Node) {
 		orders := &watch.Topic{UnderReplicated: underReplicated}
 		orders.Partitions = []watch.Partition{{Replicas: []int32{1, 2}, End: now / 10}}
-		h.Add(now, &watch.Picture{At: now, Nodes: nodes, Topics: map[string]*watch.Topic{"orders": orders}}, reports, rowsMax)
+		topics := map[string]*watch.Topic{"orders": orders}
+		h.Add(now, &watch.Picture{At: now, Nodes: nodes, Topics: topics}, reports, rowsMax)
 	}
 	for _, now := range []int64{1000, 2000} {
 		add(now, 0, []watch.Node{first, second}, report(1, 0, now), withServices(report(2, 0, now), 1))

@@ -8,6 +8,7 @@ import { manualUrl } from './manual-link.js';
 import { empty, link, navigate, poll, table, updateQuery } from './page.js';
 
 const kinds = [['', 'Changes'], ['denials', 'Denials'], ['logins', 'Authentications']];
+const head = ['Time', 'User', { text: 'Action', class: 'action' }, 'Result'];
 const pollMs = 10_000;
 
 /** @type {Record<string, string | undefined>} The words for requests. The others keep their names. */
@@ -67,7 +68,8 @@ function action({ request, resource = '', allowed }) {
   const kind = resource.toLowerCase().replaceAll('_', ' ');
   if (allowed && request.endsWith('AlterConfigs')) return `changed the configuration of ${kind}`;
   if (allowed && Object.hasOwn(actions, request)) return actions[request];
-  return [h('code', { class: 'wrap' }, request.replace('/api/clusters/{cluster}', '')), kind === 'console' ? '' : ' ' + kind];
+  const route = request.replace('/api/clusters/{cluster}', '');
+  return [h('code', { class: 'wrap' }, route), kind === 'console' ? '' : ' ' + kind];
 }
 
 /** @param {AuditLine} line */
@@ -77,9 +79,10 @@ const result = ({ allowed, error, count: times }) => [
 ];
 
 /** @param {AuditLine[]} lines */
-const auditTable = (lines) => table(['Time', 'User', { text: 'Action', class: 'action' }, 'Result'], lines.map((line) => [
-  h('span', { class: 'mono' }, time(line.at)),
-  [line.principal.replace(/^User:/, ''), h('div', { class: 'muted hide-s' }, `from ${line.host} on node ${line.node}`)],
+const auditTable = (lines) => table(head, lines.map((line) => [
+  h('span', { class: 'mono audit-time' }, time(line.at)),
+  [line.principal.replace(/^User:/, ''),
+    h('div', { class: 'muted hide-s nowrap' }, `${line.host} · node ${line.node}`)],
   [action(line), ' ', h('b', { class: 'wrap' }, line.name), values(line.values ?? line.settings)],
   result(line),
 ]), { label: 'Activity' });
@@ -87,7 +90,7 @@ const auditTable = (lines) => table(['Time', 'User', { text: 'Action', class: 'a
 /** @param {NonNullable<Activity['changes']>} changes */
 function ownChanges(changes) {
   if (!changes.length) return empty('No activity yet.');
-  return table(['Time', 'User', { text: 'Action', class: 'action' }, 'Result'], changes.map((change) => [
+  return table(head, changes.map((change) => [
     h('span', { class: 'mono' }, time(change.at)),
     change.who === anonymous ? 'anonymous' : change.who,
     [change.did, ' ', h('b', { class: 'wrap' }, change.what), values(change.values)],

@@ -18,7 +18,7 @@ export function show(c) {
     try {
       if (hasBalancer) return await c.get('/balancer/moldau/status');
     } catch (err) {
-      if (!(err instanceof ApiError && err.status >= 501)) throw err;
+      if (!(err instanceof ApiError && err.status >= 500)) throw err;
       hasBalancer = err.status !== 501;
       if (hasBalancer) balancerError = err.message;
     }
@@ -75,7 +75,8 @@ function summary(c, s, refresh) {
   const verdict = even ? 'The cluster is balanced'
     : s.partial ? 'No move improves the balance of your topics' : 'No move improves the balance';
   return h('div', { class: 'card health' }, h('span', { class: even ? 'dot' : 'dot warn' }),
-    h('div', { class: 'grow' }, h('strong', null, plan.moveCount ? `Proposed plan: ${count(plan.moveCount, 'move')}` : verdict),
+    h('div', { class: 'grow' },
+      h('strong', null, plan.moveCount ? `Proposed plan: ${count(plan.moveCount, 'move')}` : verdict),
       h('div', { class: 'muted' }, plan.moveCount ? cost(plan) + ' ' : null, mode)),
     s.mode && plan.moveCount && c.may('cluster:alter') ? button('Execute plan', confirm, { class: 'main', 'data-key': 'execute' }) : null);
 }

@@ -22,7 +22,9 @@ export function findings(c, issues) {
   if (groups.length < 2) return groups.map((list) => group(c, list));
   return h('div', { class: 'card finding-list' }, groups.map((list) => {
     const [first] = list, key = 'line ' + first.check;
-    const details = h('details', { open: unfolded.has(key), ontoggle: () => unfolded[details.open ? 'add' : 'delete'](key) },
+    const ontoggle = () => void unfolded[details.open ? 'add' : 'delete'](key);
+    /** @type {HTMLDetailsElement} */
+    const details = h('details', { open: unfolded.has(key), ontoggle },
       h('summary', null, h('b', { class: first.level }, severities[first.level], ': '), first.text,
         list.length > 1 ? h('small', { class: 'nowrap' }, ` and ${list.length - 1} more`) : null),
       group(c, list));

@@ -90,7 +90,7 @@ export function flameGraph(root, { compared, describe }) {
   let zoomed = root, search = '';
   /** @param {Frame} frame @param {number} depth @param {number} left @param {number} width @param {number} [folded] The number of hidden callers. */
   const place = (frame, depth, left, width, folded) => {
-    const color = compared ? change(frame) : frame.share ? 'same share' : origin(frame.name);
+    const color = compared ? change(frame) : frame.share || frame === root ? 'same share' : origin(frame.name);
     const text = frame.share ? frame.name : frameName(frame.name);
     const classes = [color, search && (frame !== root && matches(frame.name, search) ? 'match' : 'faded')];
     const style = { top: `${depth * rowPx}px`, left: `${left * 100}%`, width: `${width * 100}%` };

@@ -57,7 +57,7 @@ function groupOverview(c, name) {
   };
   const { box } = poll(c, load, (g) => [
     h('p', { class: 'summary' }, h('span', { class: 'tag' }, g.state), ' ', g.type ? [h('span', { class: 'tag' }, `Type: ${g.type}`), ' '] : null,
-      h('span', { class: 'tag' }, count(g.members.length, 'member')),
+      g.error ? null : h('span', { class: 'tag' }, count(g.members.length, 'member')),
       ' ', h('span', { class: 'nowrap' }, g.lag < 0 ? 'Lag: unknown' : [`Lag: ${count(g.lag, 'message')}, `, lagBadge(g)])),
     g.error ? h('p', { class: 'note bad wrap' }, g.error) : null,
     g.behind.ms > lagWarningMs ? h('div', { class: 'note' }, `The group is ${timeLag(g.behind)} behind and ${g.pace}.`) : null,

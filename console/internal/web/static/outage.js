@@ -11,7 +11,7 @@ export function outageNote(c) {
   /** @param {{text: string}} outage */
   const view = ({ text }) => void render(box, text ? h('p', { class: 'note bad wrap', role: 'status' },
     h('b', null, text), ' This page shows what the other brokers know. ',
-    c.may('cluster:describe') ? h('a', { class: 'link', href: link(c, 'overview') }, 'See the findings') : null) : null);
+    c.may('cluster:describe') && h('a', { class: 'link', href: link(c, 'overview') }, 'See the findings')) : null);
   poll(c, () => c.get('/outage'), view, pollMs, () => null); // The page's own requests report a failure.
   return box;
 }

@@ -18,10 +18,11 @@ export function show(c) {
     h('div', { class: 'grid' },
       stat('Messages in', messagesIn(o), 'per second'),
       stat('Topics', number(o.topics), messages(o) + count(o.groups, 'group').replace(' ', '\u00a0')),
-      stat('Total size', bytes(o.bytes), o.nodes?.some((b) => b.down) ? 'on the running brokers' : 'including replicas'),
+      stat('Total size', bytes(o.bytes), o.nodes?.some((b) => b.down) ? 'on running brokers' : 'including replicas'),
       o.daysLeft === null
         ? stat('Free disk space', o.counting ? '…' : bytes(leastFree(o.nodes ?? [])), 'on the fullest broker')
-        : stat('Disk full in', o.daysLeft > 365 ? 'over a year' : duration(o.daysLeft * 86400e3), 'with the current growth and retention'),
+        : stat('Disk full in', o.daysLeft > 365 ? 'over a year' : duration(o.daysLeft * 86400e3),
+          'with the current growth and retention'),
       o.backup?.enabled ? stat('Newest backup', o.backup.ageMs < 0 ? 'none' : duration(o.backup.ageMs), o.backup.ageMs < 0 ? 'yet' : 'ago') : null),
     void render(brokers, brokerTable(c, o)),
   ], 3000); // As often as the charts.
@@ -56,7 +57,8 @@ const stat = (name, value, unit) => h('div', { class: 'card stat' }, h('h2', nul
  * @param {Overview | Brokers} data
  */
 export function brokerTable(c, { nodes, controller, stale }) {
-  return table(['Broker', { text: 'Leaders', class: 'num' }, { text: 'Replicas', class: 'num hide-s' }, { text: 'Log size', class: 'num' }, { text: 'Disk usage', class: 'num' }],
+  return table(['Broker', { text: 'Leaders', class: 'num' }, { text: 'Replicas', class: 'num hide-s' },
+    { text: 'Log size', class: 'num hide-s' }, { text: 'Disk usage', class: 'num' }],
     (nodes ?? []).map((b) => [
       [
         h('span', { class: 'dot ' + (stale ? 'unknown' : b.down || b.trouble ? 'bad' : 'good') }), ' ',

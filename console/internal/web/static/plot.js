@@ -20,6 +20,8 @@ import { wallClock, zone, zoneLabel } from './zone.js';
  */
 
 const height = 150, colors = 8;
+const timeSteps = [1e3, 60e3].flatMap((unit) => [1, 2, 3, 5, 10, 15, 20, 30].map((n) => n * unit))
+  .concat([1, 2, 3, 4, 6, 12, 24].map((n) => n * 3600e3));
 const clickMs = 10_000; // A click selects this much time on both sides.
 
 /** Resolves a CSS color, which a canvas cannot do. @param {Element} within @param {string} css */
@@ -98,8 +100,10 @@ export class Plot extends HTMLElement {
       cursor: { y: false, sync: { key: 'page', filters: { pub: (type) => type === 'mousemove' || type === 'mouseleave' } }, drag: { x: !!select, setScale: false, dist: 4 } },
       scales: { y: { range: (_, __, max) => [0, max * 1.08 || 1] } },
       axes: [
-        { ...axis, size: 26, gap: 9, space: 54, grid: { show: false }, values: (_, all, __, ___, step) => all.map((at) => wallClock(at).slice(11, step < 60_000 ? 19 : 16)) },
-        { ...axis, size: 66, space: 26, incrs: steps, grid: { stroke: resolve(this, 'var(--line)'), width: 1 }, values: (_, all) => all.map((v) => this.#data.format(v)) },
+        { ...axis, size: 26, gap: 9, space: 58, incrs: timeSteps, grid: { show: false },
+          values: (_, all, __, ___, step) => all.map((at) => wallClock(at).slice(11, step < 60_000 ? 19 : 16)) },
+        { ...axis, size: 66, space: 26, incrs: steps, grid: { stroke: resolve(this, 'var(--line)'), width: 1 },
+          values: (_, all) => all.map((v) => this.#data.format(v)) },
       ],
       series: [{}, ...lines.map((line, i) => {
         const stroke = resolve(this, colorOf(line, i));
@@ -138,7 +142,8 @@ export class Plot extends HTMLElement {
 
   #renderLegend() {
     render(this.#legend, this.#data.lines.map((line, i) => h('li', null,
-      h('i', { style: { background: colorOf(line, i) } }), line.href ? h('a', { href: line.href }, line.name) : h('span', null, line.name), ' ', h('b'))),
+      h('i', { style: { background: colorOf(line, i) } }),
+      line.href ? h('a', { href: line.href }, line.name) : h('span', null, line.name), ' ', h('b'))),
     this.#data.omitted ? h('li', null, `${this.#data.omitted} more not shown`) : null);
     this.#showValues();
   }

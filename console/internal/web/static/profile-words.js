@@ -3,11 +3,11 @@
 
 /** @type {Record<string, [string, string] | undefined>} The name and the meaning of each subsystem's label. */
 const subsystems = {
-  server: ['Connections', 'Reading requests, TLS and sending responses'],
-  shard: ['Partitions', 'Appends, high watermarks and the coordinators of groups and transactions'],
+  server: ['Connections', 'Network I/O and TLS'],
+  shard: ['Partitions', 'Appends, groups and transactions'],
   seglog: ['Disk', 'Writing, syncing and deleting log segments'],
   fetcher: ['Replication', 'Copying records from the leaders'],
-  uplink: ['Heartbeats', 'Heartbeats and requests to the active controller'],
+  uplink: ['Heartbeats', 'Requests to the active controller'],
   quorum: ['Metadata quorum', 'Replicating the metadata log'],
   controller: ['Controller', 'Elections and changes of the metadata'],
   cleaner: ['Compaction', 'Cleaning compacted topics'],
@@ -15,7 +15,7 @@ const subsystems = {
   backup: ['Backups', 'Taking and verifying backups'],
   http: ['Metrics and probes', 'The HTTP endpoint of the node'],
   profiler: ['Profiling', 'Collecting these profiles'],
-  node: ['Other work', 'The audit log, the supervision of services and other background work'],
+  node: ['Other work', 'Background work of the node'],
 };
 
 /** @type {[RegExp, string][]} The request types, by the functions of their handlers. The first match applies. */
@@ -62,8 +62,8 @@ export function withRequestTypes(profile) {
 export function shareOf({ query, connector, request, room }) {
   if (query) return { id: 'query=' + query, name: query, kind: 'query', about: 'A persistent query' };
   if (connector) return { id: 'connector=' + connector, name: connector, kind: 'connector', about: 'A connector' };
-  if (request) return { id: 'request=' + request, name: request + ' requests', kind: '', about: 'Handling these requests' };
+  if (request) return { id: 'request=' + request, name: request + ' requests', kind: '', about: '' };
   if (!room) return { id: '=', name: 'Go runtime', kind: '', about: 'Garbage collection and scheduling' };
-  const [name, about] = (Object.hasOwn(subsystems, room) && subsystems[room]) || ['Other work', 'The rest of the service'];
+  const [name, about] = (Object.hasOwn(subsystems, room) && subsystems[room]) || ['Other work', ''];
   return { id: 'room=' + room, name, kind: '', about };
 }

@@ -126,7 +126,8 @@ function explorer(c, profile, requested, timeline, comparison) {
     render(graphBox, graph.element);
     render(labelBox, rates.slice(0, labelsMax).map(({ id, kind, name, about, rate }) => h('li', null,
       h('button', { 'aria-pressed': String(id === label), 'data-key': id, onclick: () => draw(id === label ? '' : id) },
-        h('span', { title: `${name}: ${about}` }, name, ' ', h('small', null, kind || about.replace(/^./, (s) => s.toLowerCase()))),
+        h('span', { title: about || name }, name, ' ',
+          h('small', null, kind || about.replace(/^./, (s) => s.toLowerCase()))),
         usageBar(Math.min(rate / total, 1), percent(rate / total)), h('b', null, percent(rate / total))))));
     find = () => {
       const text = search.value.trim().toLowerCase();

@@ -20,13 +20,14 @@ func TestSinksThatDoNotDeliver(t *testing.T) {
 		"dead letters":    {series{"dead_letters_per_second": ago(1)}, &Lag{}, "warning rejects records 0"},
 		"dropped":         {series{"dropped_per_second": ago(1)}, &Lag{}, "warning rejects records 0"},
 		"idle since then": {series{"dead_letters_per_second": ago(20)}, &Lag{}, "warning rejects records 0"},
-		"recovered":       {series{"dropped_per_second": ago(20), "records_per_second": ago(9)}, &Lag{}, "ok running 0"},
+		"recovered":       {series{"dropped_per_second": ago(20), "records_per_second": ago(9)}, nil, "ok running 9"},
 		"retrying":        {series{"retries_per_second": ago(0)}, &Lag{Records: 7}, "warning retrying 7"},
 		"stuck":           {nil, &Lag{Records: 7, StalledMs: 2 * minuteMs}, "warning stuck 7"},
 		"never committed": {nil, nil, "ok running 9"},
 		"unknown lag":     {nil, &Lag{Records: -1}, "unknown progress unknown -1"},
 	} {
-		f := &Facts{Topics: map[string]Topic{"in": {Records: 9}}, AllTopics: true, AllGroups: true, nowMs: 60 * minuteMs}
+		f := &Facts{Topics: map[string]Topic{"in": {Records: 9}}, AllTopics: true, AllGroups: true}
+		f.nowMs = 60 * minuteMs
 		sink := running("s", "sink", map[string]string{"topics": "in", deadLetterProperty: "unused"})
 		sink.history.Series = c.history
 		f.connectors = []connector{sink}
@@ -49,7 +50,8 @@ func TestOldErrorsOfQueries(t *testing.T) {
 	}{{100, 1, "warning 2 errors"}, {100, 10, "ok running"}, {2, 10, "warning rejects records"}} {
 		f := &Facts{nowMs: 60 * minuteMs}
 		err := json.Unmarshal(fmt.Appendf(nil, `{"queries":[{"id":"q","state":"RUNNING","errors":[{"timestamp":%d}],
-			"stats":{"processingErrors":2,"processedRecords":%d}}]}`, (60-c.ageMinutes)*minuteMs, c.processed), &f.catalog)
+			"stats":{"processingErrors":2,"processedRecords":%d}}]}`,
+			(60-c.ageMinutes)*minuteMs, c.processed), &f.catalog)
 		n := Build(f).nodes["query:q"]
 		if err != nil || string(n.Health)+" "+n.State != c.want {
 			t.Errorf("%+v: got %+v (%v)", c, n, err)
