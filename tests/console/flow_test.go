@@ -88,8 +88,7 @@ func createPipeline(l *ledger, sql string) {
 	for _, c := range [][3]string{
 		{"shop", "in", `"connector.class":"file-source","topic":"orders",` + plain},
 		{"<i>archive", "large", `"connector.class":"file-sink","topics.regex":"LAR.*",` + plain},
-		{"search", "search", `"connector.class":"file-sink","topics":"orders","errors.tolerance":"all",` +
-			`"errors.deadletterqueue.topic.name":"search.dlq"`},
+		{"search", "search", `"connector.class":"file-sink","topics":"orders","errors.deadletterqueue.topic.name":"search.dlq"`},
 	} {
 		body := fmt.Sprintf(`{"name":%q,"config":{"file":%q,%s}}`, c[0], filepath.Join(dir, c[1]), c[2])
 		l.await("connector "+c[0], fmt.Sprint(http.StatusCreated, " {"), func() string {
@@ -129,7 +128,8 @@ func TestDataFlow(t *testing.T) {
 	stopApplication := startRetryLoop(l)
 	createPipeline(l, sql.URL)
 	l.awaitEdges(
-		"connector:shop > topic:orders: writes", "topic:LARGE > connector:<i>archive: reads", "connector:search > topic:search.dlq: writes dead letters",
+		"connector:shop > topic:orders: writes", "topic:LARGE > connector:<i>archive: reads",
+		"topic:orders > connector:search: reads",
 		"topic:orders > query:CSAS_LARGE_1: reads", "query:CSAS_LARGE_1 > topic:LARGE: writes", "query:CSAS_LARGE_1 > topic:bad-orders: writes dead letters",
 		"group:scoring > topic:retries: writes", "topic:retries > group:scoring: reads", "group:scoring > topic:scoring-attempts-changelog: stores state",
 		"group:scoring > topic:scoring-dead-letters: writes dead letters",

@@ -41,7 +41,7 @@ var healthyPages = pageTexts{
 	"connectors/search": "Last 30 minutes", "sql": "ORDERS", "mirrors": "Mirrors", "nodes": "active controller",
 	"nodes/2": "Log size", "services": "Schema Registry", "requests": "Busiest", "profiles": "Share of the CPU time",
 	"balance": "Load per broker", "backups": "Backups", "access": "billing", "tenants": "Tenants",
-	"activity": "retention.ms=3600000", "manual": "Manual",
+	"activity": "retention.ms=3600000", "manual": "Moldau manual",
 }
 
 // securedSite is three secured nodes with all services that the console calls.

@@ -18,7 +18,8 @@ const unfolded = new Set();
  * @param {Context} c @param {Issue[]} issues
  */
 export function findings(c, issues) {
-  const groups = [...Map.groupBy(issues, (issue) => issue.check).values()];
+  const groups = [...new Set(issues.map((issue) => issue.check))]
+    .map((check) => issues.filter((issue) => issue.check === check));
   if (groups.length < 2) return groups.map((list) => group(c, list));
   return h('div', { class: 'card finding-list' }, groups.map((list) => {
     const [first] = list, key = 'line ' + first.check;
