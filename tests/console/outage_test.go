@@ -237,9 +237,10 @@ func TestEveryPageDuringOutages(t *testing.T) {
 	s.produce("payroll", 300)
 	b.visitAll("one-down", oneDown, "Broker 2 ("+addresses[1]+") is down.")
 	b.visit("overview")
-	b.until("the charts of the outage", `
-		/Under-replicated [1-9]/.test(document.querySelector('[data-chart=partitions]').textContent) &&
-		/Broker 2 [1-9]/.test(document.querySelector('[data-chart=lag]').textContent)`)
+	for chart, legend := range map[string]string{"partitions": "Under-replicated", "lag": "Broker 2"} {
+		b.until(legend, fmt.Sprintf(`/%s [1-9]/.test(document.querySelector('[data-chart=%s]').textContent)`,
+			legend, chart))
+	}
 	s.checkRestrictedUser()
 
 	s.cluster.Kill(3)
