@@ -160,6 +160,7 @@ func changeSettings(r *request, of admin.ConfigResource) (result any, err error)
 	if of.Type == kmsg.ConfigResourceTypeBroker && r.confirms("all-brokers") {
 		of.Name, r.about = "", "defaults"
 	}
+	r.noteValues(of, params.alter())
 	dry := r.URL.Query().Get("dry") != ""
 	if err := r.admin().EditConfigs(r.Context(), of, params.alter(), dry); err != nil || !dry {
 		return nil, err

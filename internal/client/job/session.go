@@ -16,6 +16,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 )
 
 const (
@@ -26,8 +27,6 @@ const (
 	// batchBytesMax admits the largest record of any topic. See Limits.
 	batchBytesMax = 64 << 20
 	errorRunesMax = 500
-	// metadataAge is how long a running job can miss the new partitions of a topic.
-	metadataAge = 5 * time.Second
 )
 
 // The causes with which a caller cancels the context of Run.
@@ -127,7 +126,7 @@ func (s *Session) report(state State) {
 // open takes the lock, fences earlier runs, and then loads their progress.
 func (s *Session) open(ctx context.Context) error {
 	opts := []kgo.Opt{
-		kgo.RecordPartitioner(partitioner{}), kgo.ProducerBatchMaxBytes(batchBytesMax), kgo.MetadataMaxAge(metadataAge),
+		kgo.RecordPartitioner(partitioner{}), kgo.ProducerBatchMaxBytes(batchBytesMax), topicchange.Option(),
 	}
 	if s.Lock != "" {
 		// The client ends only a transaction that has records, so save sends EndTxn itself. Version 5 would

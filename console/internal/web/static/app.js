@@ -7,6 +7,7 @@ import { apiRoot, base, clusterPath, currentAddress, link, setClusters } from '.
 import { anonymous, ApiError, isWrite, request } from './api.js';
 import { asyncButton, h, render, svg } from './dom.js';
 import { icon } from './icons.js';
+import { outageNote } from './outage.js';
 import { errorView, navigate, updateQuery } from './page.js';
 import { loadPermissions, probe } from './permissions.js';
 import { globalSearch } from './search.js';
@@ -163,7 +164,7 @@ async function route() {
   try {
     const { show } = await pages[page].load();
     if (signal.aborted) return;
-    render(main, show(context));
+    render(main, ['overview', 'manual'].includes(page) ? null : outageNote(context), show(context));
     scrollTo(0, 0);
   } catch (err) {
     render(main, errorView(err, route));

@@ -4,8 +4,8 @@ import { wallClock, zoneLabel } from './zone.js';
 
 const indentMax = 40; // levels
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
+const tenths = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
 const short = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
-const rough = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
 const dayMs = 86400e3;
 /** @type {[number, string][]} */
 const timeUnits = [[dayMs, 'day'], [3600e3, 'hour'], [60e3, 'min'], [1e3, 's'], [1, 'ms']];
@@ -33,8 +33,11 @@ export const messageCount = (n, atMost) => (atMost && n > 0 ? 'up to ' : '') + n
 
 /** @param {number} n */
 export function rate(n) {
-  return n < 0 ? missing(n) : n >= 10 ? whole.format(n) : n === 0 ? '0' : n < 0.1 ? '<0.1' : rough.format(n);
+  return n < 0 ? missing(n) : n >= 10 ? whole.format(n) : n === 0 ? '0' : n < 0.1 ? '<0.1' : tenths.format(n);
 }
+
+/** @param {number} n */
+export const perSecond = (n) => rate(n) + (n < 0 ? '' : '/s');
 
 /** @param {number} n */
 export function bytes(n) {

@@ -33,8 +33,8 @@ export function show(c) {
       g.error ? h('span', { class: 'tag bad' }, g.error) : g.state,
       g.type,
       ...(data.counting ? ['…', '…', '…', '…'] : [number(g.members), number(g.topics), number(g.lag), lagBadge(g)]),
-      rate(g.rate) + '/s',
-      sparkline(g.line, g.behind.ms > lagWarningMs ? 'bad' : 'accent'),
+      rate(g.rate) + (g.rate < 0 ? '' : '/s'),
+      sparkline(g.line, g.behind.ms > lagWarningMs ? 'bad' : 'accent', data.groups),
     ]), { ...state, label: 'Consumer groups' }), pager(state.from, data.groups.length, data.total, state.seek)];
   });
   return [h('div', { class: 'page' }, h('h1', null, 'Consumer groups'), h('div', { class: 'actions' }, filter)), box];
@@ -61,7 +61,7 @@ function groupOverview(c, name) {
   };
   const { box } = poll(c, load, (g) => [
     h('p', { class: 'summary' }, h('span', { class: 'tag' }, g.state), ' ', g.type ? [h('span', { class: 'tag' }, `Type: ${g.type}`), ' '] : null,
-      h('span', { class: 'tag' }, count(g.members.length, 'member')),
+      g.error ? null : h('span', { class: 'tag' }, count(g.members.length, 'member')),
       ' ', h('span', { class: 'nowrap' }, g.lag < 0 ? 'Lag: unknown' : [`Lag: ${count(g.lag, 'message')}, `, lagBadge(g)])),
     g.error ? h('p', { class: 'note bad wrap' }, g.error) : null,
     g.behind.ms > lagWarningMs ? h('div', { class: 'note' }, `The group is ${timeLag(g.behind)} behind and ${g.pace}.`) : null,

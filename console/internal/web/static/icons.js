@@ -8,7 +8,7 @@ const icons = {
   schemas: lucide.Braces, connectors: lucide.Plug, sql: lucide.SquareTerminal, mirrors: lucide.Copy,
   nodes: lucide.Server, services: lucide.Boxes, requests: lucide.ArrowLeftRight, profiles: lucide.Flame,
   balance: lucide.Scale, backups: lucide.DatabaseBackup, access: lucide.Shield, tenants: lucide.Building,
-  activity: lucide.ScrollText, manual: lucide.BookOpen, more: lucide.Ellipsis,
+  jobs: lucide.ListChecks, activity: lucide.ScrollText, manual: lucide.BookOpen, more: lucide.Ellipsis,
 };
 
 /** @param {string} page */

@@ -3,7 +3,7 @@
 /** @import { Context } from './page.js' */
 import { query } from './api.js';
 import { button, dialog, errorMessage, field, form, h } from './dom.js';
-import { indent, number } from './format.js';
+import { indent, offset } from './format.js';
 import { hasRegistry } from './page.js';
 
 const suggestionsMax = 1000; // The number of suggested subjects. The user can type any other subject.
@@ -50,8 +50,9 @@ function parseHeader(line) {
 }
 
 /** @param {HTMLElement} result @param {{topic: string, partition: number, offset: number}} produced */
-export function showProduced(result, { topic, partition, offset }) {
-  result.textContent = `Produced to ${topic}, partition ${partition} at offset ${number(offset)}.`;
+export function showProduced(result, produced) {
+  const { topic, partition } = produced;
+  result.textContent = `Produced to ${topic}, partition ${partition} at offset ${offset(produced.offset)}.`;
   result.scrollIntoView({ block: 'nearest' });
   dispatchEvent(new Event('messages-changed'));
 }

@@ -4,7 +4,7 @@
 /** @import { Message } from './types.js' */
 import { query } from './api.js';
 import { button, dialog, field, form, h, select } from './dom.js';
-import { indent, number } from './format.js';
+import { indent, offset } from './format.js';
 import { dataInput, showProduced, subjectFields, tombstoneField } from './produce.js';
 
 /** @typedef {{text: string | null, as: string, schema?: string, problem?: string}} Editable */
@@ -60,7 +60,7 @@ export async function resend(c, path, message, formats) {
     };
     describeDestination();
     const f = form('Produce', [
-      h('p', { class: 'muted wrap' }, `A copy of offset ${number(message.offset)} in partition ${message.partition} ` +
+      h('p', { class: 'muted wrap' }, `A copy of offset ${offset(message.offset)} in partition ${message.partition} ` +
         `of ${topic}. Everything that you do not edit keeps its bytes.`),
       notes(draft).map((text) => h('p', { class: 'note wrap' }, text)),
       h('div', { class: 'field-pairs' }, field('Destination topic', to), field('Partition', partition)),
