@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -165,4 +166,13 @@ func (a *App) newClient(more ...kgo.Opt) (*kgo.Client, error) {
 
 func (c *Config) options(more ...kgo.Opt) []kgo.Opt {
 	return fetchlimit.Wrap(c.Memory, slices.Concat([]kgo.Opt{kgo.SeedBrokers(c.Brokers...)}, more, c.Client))
+}
+
+// followTopics adds frequent metadata refreshes as a default, unless a MetadataMinAge in Config.Client forbids them.
+func followTopics(options []kgo.Opt) []kgo.Opt {
+	following := slices.Concat([]kgo.Opt{topicchange.Option()}, options)
+	if kgo.ValidateOpts(following...) != nil {
+		return options
+	}
+	return following
 }

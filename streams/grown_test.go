@@ -99,6 +99,33 @@ func TestMorePartitionsThanState(t *testing.T) {
 	})
 }
 
+// franz-go rejects a MetadataMinAge above the MetadataMaxAge, which the application lowers by default.
+func TestLongMetadataMinAge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, dialer := virtualCluster(t, "in", "out")
+		b := streams.New("patient")
+		streams.From(b, "in", text{}, text{}).To("out")
+		options := []kgo.Opt{dialer, kgo.MetadataMinAge(8 * time.Second)}
+		config := streams.Config{Brokers: cluster.ListenAddrs(), Client: options, Logger: logger(t)}
+		app, err := streams.NewApp(build(t, b), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		start(t, app)
+		client := virtualClient(t, cluster, dialer, "out")
+		err = client.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Value: []byte("a")}).FirstErr()
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		got := client.PollFetches(ctx).Records()
+		if len(got) != 1 {
+			t.Fatalf("got %d results, want 1", len(got))
+		}
+	})
+}
+
 func grow(t *testing.T, cl *kgo.Client, topic string) {
 	t.Helper()
 	done, err := kadm.NewClient(cl).CreatePartitions(t.Context(), 1, topic)

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/budget"
-	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -132,7 +131,7 @@ func (a *App) session(ctx context.Context) error {
 		wake.Option(), kgo.KeepControlRecords(), kgo.RecordPartitioner(a.partitioner()), kgo.HeartbeatInterval(max(heartbeat, 2*a.cfg.IdleEvery)), kgo.SessionTimeout(sessionTimeout), kgo.MetadataMinAge(metadataAge), kgo.RebalanceTimeout(endTimeout), kgo.ProducerLinger(linger),
 		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of), kgo.WithPools(&fetchPool{}),
 		kgo.FetchMaxWait(max(min(max(a.cfg.CommitEvery, fetchWaitMin), fetchWaitMax), a.cfg.IdleEvery)),
-		kgo.AdjustFetchOffsetsFn(a.adjustStart), topicchange.Option(),
+		kgo.AdjustFetchOffsetsFn(a.adjustStart),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { s.pacer.requestCommit() }),
 		kgo.OnPartitionsAssigned(func(_ context.Context, cl *kgo.Client, added map[string][]int32) {
 			s.assigned(work, cl, added)
@@ -153,6 +152,7 @@ func (a *App) session(ctx context.Context) error {
 			s.shrunk.Store(true)
 		}),
 	)
+	options = followTopics(options)
 	var err error
 	a.creating.Lock()
 	if a.cfg.AtLeastOnce {
