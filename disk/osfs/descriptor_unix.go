@@ -56,5 +56,12 @@ func (*FS) Usage(dir string) (vfs.Usage, error) {
 		return vfs.Usage{}, &os.PathError{Op: "statfs", Path: dir, Err: err}
 	}
 	block := int64(s.Bsize)
-	return vfs.Usage{Total: int64(s.Blocks) * block, Free: int64(s.Bavail) * block}, nil
+	return usageOf(int64(s.Blocks)*block, int64(s.Bfree)*block, int64(s.Bavail)*block), nil
+}
+
+// usageOf omits the space that is reserved for the superuser, as the percentage of df does. That space would
+// otherwise count as used, and a disk with a large reserve would seem nearly full while it is empty.
+func usageOf(size, unused, available int64) vfs.Usage {
+	reserved := max(unused-available, 0)
+	return vfs.Usage{Total: size - reserved, Free: available}
 }
