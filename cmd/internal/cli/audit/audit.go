@@ -1,12 +1,15 @@
 package audit
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/audit"
@@ -67,12 +70,21 @@ func verifyTopic(a *clikit.App, topic string) error {
 		return err
 	}
 	defer client.Close()
+	expires := hasRetention(ctx, client, topic)
+	starts := map[string]string{} // the hash of each node's last expired line
+	hasExpired, isFirst := false, true
 	chains, nodes := map[string]*audit.Verified{}, []string(nil)
 	var broken error
 	if _, err := auditlog.ReadTopic(ctx, client, topic, 1<<62, func(r *kgo.Record) {
 		node := string(r.Key)
+		if isFirst {
+			hasExpired, isFirst = expires && r.Offset > 0, false
+		}
 		if chains[node] == nil {
-			chains[node], nodes = &audit.Verified{}, append(nodes, node)
+			if hasExpired {
+				starts[node], _ = audit.Hashes(r.Value)
+			}
+			chains[node], nodes = &audit.Verified{Last: starts[node]}, append(nodes, node)
 		}
 		if err := chains[node].Take(r.Value); err != nil && broken == nil {
 			broken = fmt.Errorf("topic %s, offset %d, node %s: %w", topic, r.Offset, clikit.Printable(node), err)
@@ -87,14 +99,31 @@ func verifyTopic(a *clikit.App, topic string) error {
 		out := []map[string]any{}
 		for _, node := range nodes {
 			out = append(out, map[string]any{"node": node, "lines": chains[node].Lines, "lastHash": chains[node].Last})
+			if starts[node] != "" {
+				out[len(out)-1]["afterHash"] = starts[node]
+			}
 		}
 		return a.PrintJSON(out)
 	}
 	for _, node := range nodes {
 		a.Printlnf("node %s: verified %d lines; the last hash is %s", clikit.Printable(node), chains[node].Lines, chains[node].Last)
+		if starts[node] != "" {
+			const format = "node %s: the topic no longer has the lines up to the hash %s"
+			a.Printlnf(format, clikit.Printable(node), clikit.Printable(starts[node]))
+		}
 	}
 	if len(nodes) == 0 {
 		a.Printlnf("topic %s has no audit lines", topic)
 	}
 	return nil
+}
+
+// hasRetention reports whether a topic is known to delete old records. In any other topic, a missing start is a fault.
+func hasRetention(ctx context.Context, client *kgo.Client, topic string) bool {
+	described, _ := kadm.NewClient(client).DescribeTopicConfigs(ctx, topic)
+	configs, _ := described.On(topic, nil)
+	return slices.ContainsFunc(configs.Configs, func(c kadm.Config) bool {
+		isLimit := c.Key == "retention.ms" || c.Key == "retention.bytes"
+		return isLimit && c.MaybeValue() != "-1"
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/cmd/internal/cli/clientfile"
 	"github.com/moldau/moldau/cmd/internal/cli/monitoring"
 	"github.com/moldau/moldau/cmd/internal/node/systemd"
@@ -271,7 +272,7 @@ func (r renderer) serverProperties(h host) string {
 	t.line("moldau.first.user.password=%s", secretRef("admin.password"))
 	t.line("moldau.audit.file=%s/audit.jsonl", logs)
 	if h.isBroker() {
-		t.line("moldau.audit.topic=_moldau-audit")
+		t.line("moldau.audit.topic=%s", audit.DefaultTopic)
 	}
 
 	t.line("\n# Metrics need the token. Profiles and other diagnostics are served only to this host.")

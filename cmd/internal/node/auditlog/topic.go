@@ -183,6 +183,9 @@ func (c *copier) connect(ctx context.Context, node *services.Login) (*kgo.Client
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	configs := map[string]string{"retention.ms": "-1"} // audits are reviewed long after the events
+	if c.topic == audit.DefaultTopic {
+		configs["retention.ms"] = strconv.FormatInt(audit.DefaultTopicRetention.Milliseconds(), 10)
+	}
 	err = topicadmin.Ensure(ctx, to, topicadmin.Spec{Name: c.topic, Partitions: 1, Replicas: -1, Configs: configs})
 	if err != nil {
 		to.Close()
