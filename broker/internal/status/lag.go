@@ -115,6 +115,9 @@ func (c *LagConfig) commits() []behind.Commit {
 	img := c.Manager.Image()
 	var out []behind.Commit
 	for _, k := range c.Manager.Kept(kafka.OffsetsTopicName, offsetsWatchedMax) {
+		if k.Offset < 0 { // no position: jobs commit -1 to store their progress in its metadata
+			continue
+		}
 		t := img.TopicByName(k.Topic)
 		if t == nil || !k.TopicID.IsZero() && k.TopicID != t.ID || t.Partition(k.Partition) == nil {
 			continue

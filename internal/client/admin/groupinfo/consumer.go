@@ -52,11 +52,13 @@ func (c Client) describeConsumer(ctx context.Context, names []string) (out []*Gr
 	return out, err
 }
 
-// readCommitted reads the committed offsets of groups.
+// readCommitted reads the committed offsets of groups. It omits the offset -1, which is no position: jobs
+// commit it to store their progress in its metadata.
 func (c Client) readCommitted(ctx context.Context, groups Groups) {
 	for name, f := range c.Admin.FetchManyOffsets(ctx, slices.Sorted(maps.Keys(groups))...) { //det:ok groups are independent
 		if g := groups[name]; g != nil {
 			g.Offsets, g.Err = f.Fetched, f.Err
+			g.Offsets.DeleteFunc(func(o kadm.OffsetResponse) bool { return o.At < 0 && o.Err == nil })
 		}
 	}
 }
