@@ -6,7 +6,7 @@ import { Basis } from './conflict.js';
 import { converterCheck } from './connector-converters.js';
 import { formEditor, isSecret, jsonEditor } from './connector-fields.js';
 import { converterChoices } from './connector-names.js';
-import { connectorPath, startNewConnector } from './connector-offsets.js';
+import { connectorPath, mayResume, startNewConnector } from './connector-offsets.js';
 import { describePlugin, pluginPicker } from './connector-picker.js';
 import { asyncButton, button, dialog, errorMessage, field, form, h, render } from './dom.js';
 import { manualLink } from './manual-link.js';
@@ -199,9 +199,11 @@ export async function editConnector(c, existing) {
   }
   showStep(existing?.config ?? null);
 
+  const atOnce = h('input', { type: 'checkbox' });
+  const atOnceChoice = h('label', { class: 'check', hidden: true }, atOnce, 'Start at any earlier offsets');
   const basis = new Basis(existing?.config ?? {});
   dialog(existing ? `Edit connector ${existing.name}` : 'Create connector', (close) => form(existing ? 'Save' : 'Create', [
-    listError && h('p', { class: 'note wrap' }, listError), picker, details,
+    listError && h('p', { class: 'note wrap' }, listError), picker, details, atOnceChoice,
   ], async () => {
     pane.submitted = true;
     const { config, invalid, unsuitable } = await pane.check(true), connector = existing?.name ?? name.value.trim();
@@ -211,10 +213,17 @@ export async function editConnector(c, existing) {
       await saveConfig(c, connector, basis, existing.config, config);
       return navigate(link(c, 'connectors', connector));
     }
+    const startsAtOnce = !await mayResume(c, connector);
+    atOnceChoice.hidden = !startsAtOnce;
+    if (startsAtOnce && !atOnce.checked) {
+      throw new Error('Without the Alter permission, you cannot reset offsets. If a deleted connector had this name, '
+        + 'the new one skips the data before its offsets. Use a new name, and select “Start at any earlier offsets”.');
+    }
     // POST rejects the name of another connector, whose configuration PUT would replace.
-    const definition = { name: connector, config: { ...config, name: connector }, initial_state: 'STOPPED' };
-    await c.send('POST', '/connect/connectors', definition);
+    const definition = { name: connector, config: { ...config, name: connector } };
+    await c.send('POST', '/connect/connectors', { ...definition, initial_state: startsAtOnce ? 'RUNNING' : 'STOPPED' });
     close();
+    if (startsAtOnce) return navigate(link(c, 'connectors', connector));
     await startNewConnector(c, connector).catch((err) => {
       navigate(link(c, 'connectors', connector));
       throw new Error('The connector was created, but may still be stopped: ' + errorMessage(err));

@@ -73,6 +73,16 @@ export function setSinkOffset(c, name, offsets, topics) {
 }
 
 /**
+ * Reports whether the user may resume a connector. An unknown permission counts as granted.
+ * @param {Context} c @param {string} name
+ */
+export async function mayResume(c, name) {
+  /** @type {{denied: string[]}} */
+  const { denied } = await c.get('/permissions?connector=' + encodeURIComponent(name));
+  return ['connectors', 'all-connectors', 'connector'].some((resource) => !denied.includes(resource + ':alter'));
+}
+
+/**
  * Starts a connector that was created as stopped. Connect keeps the offsets of a deleted connector, and a new
  * connector with its name would skip the data before them. The user therefore decides about any offsets.
  * @param {Context} c @param {string} name
