@@ -135,7 +135,8 @@ func (b *tab) useBackups(l *ledger, store string) {
 	commands, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll('.command')].map((e) => e.textContent)`))
 	l.must(err)
 	l.cli(strings.TrimPrefix(commands[0], "moldau"))
-	words, err := exec.Command("sh", "-c", `printf '%s\n' `+strings.TrimSuffix(strings.TrimPrefix(commands[1], "moldau start"), "--data restored")).Output()
+	flags := strings.TrimPrefix(commands[1], "moldau start --config server.properties") // node.Start configures it
+	words, err := exec.Command("sh", "-c", `printf '%s\n' `+strings.TrimSuffix(flags, "--data restored")).Output()
 	l.must(err)
 	restored := newLedger(l.T, node.Start(l, node.Options{Flags: strings.Split(strings.TrimSpace(string(words)), "\n")}).Kafka, "")
 	if got := l.cli("consume clicks-before --exit-at-end") + restored.cli("consume clicks --exit-at-end"); got != strings.Repeat("a\nb\nc\nd\ne\n", 2) {

@@ -4,7 +4,7 @@ import { wallClock, zoneLabel } from './zone.js';
 
 const indentMax = 40; // levels
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
-const tenths = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
+const rough = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
 const short = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
 const dayMs = 86400e3;
 /** @type {[number, string][]} */
@@ -33,7 +33,7 @@ export const messageCount = (n, atMost) => (atMost && n > 0 ? 'up to ' : '') + n
 
 /** @param {number} n */
 export function rate(n) {
-  return n < 0 ? missing(n) : n >= 10 ? whole.format(n) : n === 0 ? '0' : n < 0.1 ? '<0.1' : tenths.format(n);
+  return n < 0 ? missing(n) : n >= 10 ? whole.format(n) : n === 0 ? '0' : n < 0.1 ? '<0.1' : rough.format(n);
 }
 
 /** @param {number} n */
