@@ -53,7 +53,8 @@ func TestUsersAndPermissions(t *testing.T) {
 	b.see("Use your SASL credentials")
 	b.signInAs("billing")
 	b.see("invoices")
-	b.offers("nav.side > a.item", "Data flow", "Topics", "Consumer groups", "Queues", "Schema Registry", "Connectors", "SQL", "Activity", "Manual") // the two services are not configured, rather than denied
+	b.offers("nav.side > a.item", "Data flow", "Topics", "Consumer groups", "Queues", "Jobs",
+		"Schema Registry", "Connectors", "SQL", "Activity", "Manual") // the two services are not configured, not denied
 	b.offers("#main button:not(.sort)", "Try a new topic name")
 	b.review("limited-topics")
 	b.press("Try a new topic name")

@@ -31,7 +31,8 @@ func TestCreateConnectorWithoutAlter(t *testing.T) {
 			`username="admin" password="secret";`,
 	}
 	worker := node.Service(t, "connect", n.Kafka, append(slices.Clone(login), "moldau.connector.paths="+dir)...)
-	url := node.Service(t, "console", n.Kafka, slices.Concat(quickConsole(), login, []string{"connect.url=" + worker})...)
+	settings := slices.Concat(quickConsole(), login, []string{"connect.url=" + worker})
+	url := node.Service(t, "console", n.Kafka, settings...)
 	api := consoleapi.Console{T: t, URL: url}
 	api.Expect(`admin POST /topics {"name":"orders"}`, "200", "")
 	api.Expect(`admin POST /users {"name":"ann","password":"secret"}`, "200", "")
