@@ -6,6 +6,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/framework/consoleapi"
@@ -36,12 +40,17 @@ func TestCreateConnectorWithoutAlter(t *testing.T) {
 	api := consoleapi.Console{T: t, URL: url}
 	api.Expect(`admin POST /topics {"name":"orders"}`, "200", "")
 	api.Expect(`admin POST /users {"name":"ann","password":"secret"}`, "200", "")
-	for _, rule := range []string{
-		`"resource":"topic","name":"*","operation":"read"`, `"resource":"group","name":"*","operation":"read"`,
-		`"resource":"topic","name":"connect-configs","operation":"write"`,
-	} {
-		const request = `admin POST /access {"principal":"ann","pattern":"literal","permission":"allow",`
-		api.Expect(request+rule+"}", "200", "")
+	sasl := kgo.SASL(plain.Auth{User: "admin", Pass: "secret"}.AsMechanism())
+	client, err := kgo.NewClient(kgo.SeedBrokers(n.Kafka), sasl)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	rules := kadm.NewACLs().Allow("User:ann").AllowHosts("*").Topics("orders", "connect-configs/").Groups("connect-").
+		ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpRead, kadm.OpWrite)
+	_, err = kadm.NewClient(client).CreateACLs(t.Context(), rules)
+	if err != nil {
+		t.Fatal(err)
 	}
 	api.Await("ann GET /connect/connectors", "200")
 	b := open(t, url)

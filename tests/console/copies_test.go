@@ -96,8 +96,9 @@ func (c *copier) checkCopies(records ...*kgo.Record) {
 		file := c.get(fmt.Sprintf(format, first.Topic, first.Partition, first.Offset, len(records), form))
 		c.post("/topics/copies/import", file)
 		for _, r := range records {
-			c.expect(form, c.at("copies", 0, c.imported), r)
-			c.imported++
+			got := c.at("copies", 0, c.imported) // it skips the marker of an import's transaction
+			c.expect(form, got, r)
+			c.imported = got.Offset + 1
 		}
 	}
 	for _, r := range records {
