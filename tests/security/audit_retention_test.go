@@ -42,7 +42,7 @@ func TestAuditTopicExpires(t *testing.T) {
 		must(err)
 	}
 	prints("consume --exit-at-end "+topic, `"second"`)
-	prints("topic describe -o json "+topic, "7776000000")
+	prints("topic describe --format json "+topic, "7776000000")
 
 	offsets := kadm.Offsets{}
 	offsets.AddOffset(topic, 0, 1, -1)
