@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"net/http/httputil"
 	"slices"
@@ -52,6 +51,7 @@ func attachServices(h *service.Host, c *api.Cluster) error {
 	s := &schemas{registry: codecs, lifetime: h.Life, clock: h.Clock}
 	c.DecoderOf, c.EncoderOf, c.SchemaOf = s.decoder, s.encoder, s.version
 	c.LatestVersionOf = s.latestVersion
+	c.RewriterOf = s.rewriter
 	return nil
 }
 
@@ -89,7 +89,7 @@ func proxyTo(s *sibling.Service) http.Handler {
 			}
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			service.Refuse(w, http.StatusBadGateway, http.StatusBadGateway, fmt.Sprintf("cannot reach %s: %v", s, err))
+			service.Refuse(w, http.StatusBadGateway, http.StatusBadGateway, api.Unreachable(s, err))
 		},
 	}
 }

@@ -43,6 +43,14 @@ type topicRow struct {
 	Retention  string         `json:"retention,omitempty"`
 }
 
+// knownRecords returns the record count of a topic, or -1 if any part of it is unknown.
+func knownRecords(t *watch.Topic) int64 {
+	if t.Unknown && t.Records != watch.Later {
+		return -1
+	}
+	return t.Records
+}
+
 // longestLags returns the longest time lag of any group, by topic.
 func longestLags(p *watch.Picture) map[string]watch.Lateness {
 	longest := map[string]watch.Lateness{}
@@ -77,7 +85,10 @@ func topics(r *request) (any, error) {
 			hidden++
 			continue
 		}
-		row := topicRow{Name: name, Internal: t.Internal, Partitions: len(t.Partitions), Replicas: t.Replicas, Records: t.Records, Bytes: t.Bytes, Rate: t.Rate, Trouble: t.Trouble, Remote: t.RemoteBytes}
+		row := topicRow{
+			Name: name, Internal: t.Internal, Partitions: len(t.Partitions), Replicas: t.Replicas,
+			Records: knownRecords(t), Bytes: t.Bytes, Rate: t.Rate, Trouble: t.Trouble, Remote: t.RemoteBytes,
+		}
 		for _, g := range t.Groups {
 			if p.Groups[g] != nil { // the caller may describe it
 				row.Groups++
@@ -112,6 +123,8 @@ func (r *request) decorate(rows []topicRow, at int64) {
 	if len(names) == 0 {
 		return
 	}
+	r, cancel := r.optional()
+	defer cancel()
 	configs, _ := r.reader.DescribeTopicConfigs(r.Context(), names...) // the list is useful even without configurations
 	gaps := r.withGaps(configs, names...)
 	for i := range rows {
@@ -183,9 +196,9 @@ func topic(r *request) (any, error) {
 		if g == nil {
 			continue
 		}
-		row := reader{Name: name, State: g.State, Members: len(g.Members)}
+		row := reader{Name: name, State: cmp.Or(g.State, "unknown"), Members: knownMembers(g)}
 		for _, o := range g.OffsetsOf(t.Name) {
-			if o.Unknown {
+			if o.Unknown || g.Error != "" {
 				row.Lag = -1
 			} else if row.Lag >= 0 {
 				row.Lag += o.Lag
@@ -197,7 +210,8 @@ func topic(r *request) (any, error) {
 		readers = append(readers, row)
 	}
 	return map[string]any{
-		"name": t.Name, "internal": t.Internal, "partitions": t.Partitions, "replicas": t.Replicas, "records": t.Records, "bytes": t.Bytes, "remoteBytes": t.RemoteBytes, "rate": t.Rate,
+		"name": t.Name, "internal": t.Internal, "partitions": t.Partitions, "replicas": t.Replicas,
+		"records": knownRecords(t), "bytes": t.Bytes, "remoteBytes": t.RemoteBytes, "rate": t.Rate,
 		"atMost": t.Records > 0 && r.mayHaveGaps(t.Name), "trouble": t.Trouble, "groups": readers, "written": r.cluster.Watch.Written(t.Name, p.At-24*hourMs), "at": p.At, "nodes": len(p.Nodes), "stale": p.Stale,
 	}, nil
 }
@@ -228,15 +242,24 @@ func deleteTopic(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	err = r.checkSeen("the topic", topicState)
+	if err != nil {
+		return nil, err
+	}
 	_, err = r.admin().DeleteTopics(r.Context(), false, r.PathValue("topic"))
 	return nil, admin.FirstFailure(err)
 }
 
 func addPartitions(r *request) (any, error) {
 	var params struct {
-		Count int `json:"count"`
+		Count int   `json:"count"`
+		Seen  state `json:"seen"`
 	}
 	if err := body(r, &params); err != nil {
+		return nil, err
+	}
+	err := params.Seen.checkWith(r, "the topic", topicState)
+	if err != nil {
 		return nil, err
 	}
 	return nil, r.admin().GrowTopic(r.Context(), r.PathValue("topic"), params.Count, false)
@@ -248,6 +271,15 @@ func emptyTopic(r *request) (any, error) {
 	err := r.rejectInternal(name)
 	if err != nil {
 		return nil, err
+	}
+	err = r.checkSeen("the topic", topicState)
+	if err != nil {
+		return nil, err
+	}
+	configs, _ := r.configValues(admin.TopicResource(name)) // the deletion does not require DescribeConfigs
+	if configs["cleanup.policy"] == "compact" {
+		return nil, badRequest("brokers do not delete the messages of a topic that is only compacted; " +
+			"set cleanup.policy to compact,delete first, or produce a tombstone for each key")
 	}
 	ends, err := r.reader.ListEndOffsets(r.Context(), name)
 	if err != nil {

@@ -128,7 +128,8 @@ func TestDataFlow(t *testing.T) {
 	stopApplication := startRetryLoop(l)
 	createPipeline(l, sql.URL)
 	l.awaitEdges(
-		"connector:shop > topic:orders: writes", "topic:LARGE > connector:<i>archive: reads", "connector:search > topic:search.dlq: writes dead letters",
+		"connector:shop > topic:orders: writes", "topic:LARGE > connector:<i>archive: reads",
+		"topic:orders > connector:search: reads",
 		"topic:orders > query:CSAS_LARGE_1: reads", "query:CSAS_LARGE_1 > topic:LARGE: writes", "query:CSAS_LARGE_1 > topic:bad-orders: writes dead letters",
 		"group:scoring > topic:retries: writes", "topic:retries > group:scoring: reads", "group:scoring > topic:scoring-attempts-changelog: stores state",
 		"group:scoring > topic:scoring-dead-letters: writes dead letters",

@@ -11,7 +11,16 @@
 /** @typedef {{clusters: ClusterSummary[], user: string, leaves: boolean, readOnly: boolean}} Session `leaves` is true if the user can sign out. */
 /** @typedef {{password: boolean, provider?: string}} SignInMethods */
 /** @typedef {{hits: {page: 'topic' | 'group', name: string}[]}} NameSearch */
-/** @typedef {{changes: {at: number, who: string, did: string, what: string, error?: string}[]}} Activity */
+/**
+ * @typedef {{at: number, node: string, principal: string, host: string, request: string, resource?: string,
+ *   name?: string, allowed: boolean, error?: string, settings?: string, values?: string, count: number}} AuditLine
+ */
+/**
+ * @typedef {object} Activity It has either the audit log, or the other properties.
+ * @property {{lines: AuditLine[], older?: string}} [audit]
+ * @property {string} [auditError]
+ * @property {{at: number, who: string, did: string, what: string, values?: string, error?: string}[]} [changes]
+ */
 
 // Overview and brokers.
 
@@ -32,6 +41,7 @@
  * @property {number} total
  * @property {number} free
  * @property {string} trouble The errors of its log directories.
+ * @property {string} [down] Why the broker is out of service.
  * @property {LogDir[] | null} dirs
  */
 
@@ -92,7 +102,10 @@
  */
 
 /** @typedef {{topics: TopicRow[], total: number, hidden: number, counting: boolean}} TopicList */
-/** @typedef {{partition: number, leader: number, replicas: number[], isr: number[] | null, start: number, end: number, bytes: number, tier?: Tier}} Partition */
+/**
+ * @typedef {{partition: number, leader: number, replicas: number[], isr: number[] | null, start: number,
+ *   end: number, bytes: number, tier?: Tier, outdated?: boolean}} Partition
+ */
 /** @typedef {{localBytes: number, remoteBytes: number, localStartOffset: number, uploadLag: number, leader: {storeUp: boolean, cacheHits: number, cacheMisses: number}}} Tier */
 
 /**
@@ -139,10 +152,35 @@
  * @property {number} size
  */
 
-/** @typedef {{found: number, looked: number, total: number, bytes: number, ms: number, share: number, withheld?: number}} Progress */
-/** @typedef {{records?: Message[], progress: Progress, done?: boolean}} SearchUpdate */
+/**
+ * @typedef {{found: number, looked: number, total: number, bytes: number, ms: number, share: number, withheld?: number,
+ *   unread?: {partitions: number[], cause: string}[], undecided?: number, doubt?: string, deleted?: number,
+ *   position?: string}} Progress
+ */
+/** @typedef {{records?: Message[], progress: Progress, done?: boolean, ended?: string}} SearchUpdate */
 /** @typedef {{to: Record<string, number>, unknown: number, skipped?: Record<string, number>, removed?: boolean, progress: Progress, done?: boolean}} RedriveUpdate */
-/** @typedef {{records: number, first?: Message[] | null, ignored?: string[]}} ImportResult Only a dry run has `first` and `ignored`. */
+/**
+ * @typedef {{records: number, tombstones?: number, first?: Message[] | null, ignored?: string[],
+ *   notStored?: string}} ImportResult
+ * Only a dry run has more than `records`.
+ */
+/**
+ * @typedef {object} Job An import or a redrive.
+ * @property {string} id
+ * @property {'import' | 'redrive'} kind
+ * @property {string} topic
+ * @property {number} started
+ * @property {'waiting' | 'running' | 'stopped' | 'interrupted' | 'failed' | 'done'} state
+ * @property {string} [error]
+ * @property {string} query With `body` or the file, it forms the request that continues the job.
+ * @property {string} [body]
+ * @property {number} total 0 if it is unknown.
+ * @property {number} sent
+ * @property {Record<string, number>} to
+ * @property {Record<string, number>} [skipped]
+ * @property {boolean} [removed]
+ * @property {boolean} stored Whether the job can be continued.
+ */
 
 // Consumer groups.
 
@@ -193,13 +231,20 @@
 /** @typedef {{principal: string, host: string, resource: string, name: string, pattern: string, operation: string, permission: string}} Acl */
 /** @typedef {{name: string, mechanisms: string[] | null}} User */
 /** @typedef {{who: string, of: Record<string, string>, values: Partial<Record<string, number>>}} Quota */
-/** @typedef {{rules: Acl[], rulesError: string, rulesWarning?: string, users: User[], usersError: string, quotas: Quota[], quotasError: string}} Access */
+/**
+ * @typedef {{rules: Acl[], rulesError: string, rulesWarning?: string, users: User[], usersError: string,
+ *   superUsers: string[], quotas: Quota[], quotasError: string}} Access
+ */
 /** @typedef {{access: string[], removable: string[], lastAdministrator: boolean, invalidName: string}} UserAccess */
 /** @typedef {{allowed: boolean, why: string, notes?: string[]}} AccessDecision */
 
 // The Schema Registry's REST API.
 
-/** @typedef {{id: number, version: number, schema: string, schemaType?: string, references?: {subject: string}[]}} SchemaVersion */
+/** @typedef {{name: string, subject: string, version: number}} SchemaReference */
+/**
+ * @typedef {{id: number, version: number, schema: string, schemaType?: string,
+ *   references?: SchemaReference[]}} SchemaVersion
+ */
 /** @typedef {{name: string, depth: number, type: string, required?: boolean, default?: string, doc?: string, recursive?: boolean}} SchemaField The console derives it from a schema. */
 /** @typedef {{compatibilityLevel?: string, compatibility?: string}} RegistryConfig */
 /** @typedef {{is_compatible: boolean, messages?: string[]}} Compatibility */
@@ -249,7 +294,8 @@
 /** @typedef {{reason: string, moves: number, blocked?: string, waiting?: string}} BalanceFinding */
 /**
  * @typedef {{plan: BalancePlan, progress?: BalanceProgress | null, mode?: string, kind?: string, error?: string,
- *   findings?: BalanceFinding[], task?: BalanceTask | null, history?: BalanceTask[]}} BalanceStatus
+ *   findings?: BalanceFinding[], task?: BalanceTask | null, history?: BalanceTask[],
+ *   partial?: boolean, balancerError?: string}} BalanceStatus
  */
 
 // Backups.
