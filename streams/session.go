@@ -152,6 +152,7 @@ func (a *App) session(ctx context.Context) error {
 			s.shrunk.Store(true)
 		}),
 	)
+	options = followTopics(options)
 	var err error
 	a.creating.Lock()
 	if a.cfg.AtLeastOnce {

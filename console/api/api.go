@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
@@ -25,6 +24,7 @@ import (
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/kafkaclient/fetchlimit"
+	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 	"github.com/moldau/moldau/internal/codec/timeunit"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde/schema"
@@ -35,6 +35,8 @@ type Cluster struct {
 	Name   string
 	Client *kgo.Client // uses the console's own credentials
 	Watch  *watch.Watcher
+	// Dial creates a client for a job, which acts as the caller. The caller is nil without authentication.
+	Dial func(*service.Caller, ...kgo.Opt) (client *kgo.Client, close func(), err error)
 	// Signed is true if callers authenticate against this cluster. Their requests then use their
 	// own credentials.
 	Signed bool
@@ -46,6 +48,9 @@ type Cluster struct {
 	// EncoderOf returns the Encode function for the latest schema of a subject. It is nil if there
 	// is no registry. A number for a date or a time has the given unit.
 	EncoderOf func(ctx context.Context, subject string, unit timeunit.Unit) (Encode, error)
+	// RewriterOf returns the Encode function for the schema, message type and wire format of an existing key or
+	// value. header is its schema ID header, or nil. It is required if DecoderOf is set.
+	RewriterOf func(ctx context.Context, data, header []byte) (Encode, error)
 	// SchemaOf returns a version of a subject, or the latest one for -1. If it is nil, the pages show no
 	// fields or samples, and imported CSV cells stay strings.
 	SchemaOf func(ctx context.Context, subject string, version int) (schema.Schema, error)
@@ -81,6 +86,9 @@ type Config struct {
 	Clock    clock.Clock
 	ReadOnly bool
 	Masks    []Mask
+	// Entropy and WatchCaller are those of the service. Only jobs need them.
+	Entropy     clock.Entropy
+	WatchCaller func(context.Context, *service.Caller)
 	// Unmasked lists the users to whom Masks do not apply.
 	Unmasked []string
 	// Layouts holds the formats of records that have no schema ID.
@@ -102,25 +110,30 @@ type API struct {
 	activity  activity
 	probes    probes
 	facts     factCache
+	jobs      jobTable
 	mover     mover
 	presences presenceCache
+	producer  topicchange.Producer
+	repeats   repeats
 	mux       *http.ServeMux
 }
 
 // New returns an API for the given configuration.
 func New(c Config) *API {
 	a := &API{Config: c, mux: http.NewServeMux()}
+	a.repeats.process, a.repeats.writes = c.Clock.Wall(), map[writeID]*write{}
 	a.routes()
 	return a
 }
 
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.mux.ServeHTTP(w, r) }
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.repeats.serve(w, r, a.mux) }
 
 const at = "/api/clusters/{cluster}"
 
 func (a *API) routes() {
 	a.mux.HandleFunc("GET /api/clusters", a.clusters)
 	a.read("/overview", overview)
+	a.read("/outage", outage)
 	a.read("/find", find)
 	a.read("/activity", a.activities)
 	a.read("/permissions", permissions)
@@ -129,6 +142,7 @@ func (a *API) routes() {
 	a.read("/topics", topics)
 	a.read("/topic-defaults", topicDefaults)
 	a.read("/topics/{topic}", topic)
+	a.read("/topics/{topic}/state", func(r *request) (any, error) { return topicState(r) })
 	a.read("/topics/{topic}/settings", topicSettings)
 	a.read("/topics/{topic}/features", featuresOfTopic)
 	a.read("/topics/{topic}/acls", topicACLs)
@@ -149,13 +163,20 @@ func (a *API) routes() {
 	a.stream("GET /topics/{topic}/export", "", a.exportRecords)
 	a.read("/topics/{topic}/record", a.oneRecord)
 	a.change("POST /topics/{topic}/records", "produced a message to", writeRecord)
-	a.change("POST /topics/{topic}/import", "imported messages into", importRecords)
+	a.read("/topics/{topic}/resend", resendDraft)
+	a.change("POST /topics/{topic}/resend", "produced a message to", resend)
+	a.change("POST /topics/{topic}/import", "started an import into", importRecords)
 	a.read("/topics/{topic}/message-types", messageTypes)
 	a.read("/topics/{topic}/dead-letter-sinks", deadLetterSinks)
-	a.stream("POST /topics/{topic}/redrive", "redrove messages from", a.redrive)
+	a.stream("POST /topics/{topic}/redrive", "started a redrive of", a.redrive)
+	a.read("/jobs", listJobs)
+	a.read("/topics/{topic}/jobs/{job}", showJob)
+	a.change("POST /topics/{topic}/jobs/{job}/stop", "stopped a job of", stopJob)
+	a.change("DELETE /topics/{topic}/jobs/{job}", "dismissed a job of", dismissJob)
 
 	a.read("/groups", groups)
 	a.read("/group", group)
+	a.read("/group/state", func(r *request) (any, error) { return groupState(r) })
 	a.read("/group/acls", groupACLs)
 	a.read("/group/settings", groupSettings)
 	a.read("/queues", queues)
@@ -216,6 +237,7 @@ type request struct {
 	reader  *kadm.Client // reads what only the console shows
 	api     *API
 	about   string // the changed resource, for the activity log
+	values  string // its new properties, as in audit.Entry
 }
 
 // httpError is an error with an HTTP status and a message for the user.
@@ -276,7 +298,7 @@ func (a *API) read(path string, f func(*request) (any, error)) {
 		if err == nil {
 			result, err = f(req)
 		}
-		reply(w, result, err)
+		reply(w, result, req.explain(err))
 	})
 }
 
@@ -294,7 +316,7 @@ func (a *API) change(pattern, did string, f func(*request) (any, error)) {
 			result, err = f(req)
 		}
 		a.logChange(req, did, err)
-		reply(w, result, err)
+		reply(w, result, req.explain(err))
 	})
 }
 
@@ -309,7 +331,10 @@ func (a *API) logChange(r *request, did string, err error) {
 		r.about = r.PathValue("topic") + r.PathValue("node")
 	}
 	service.Audit(r.Context(), "Console", r.about)
-	a.activity.add(Change{At: a.Clock.Wall(), Cluster: r.cluster.Name, Who: callerName(r.Context()), Did: did, What: r.about, Error: errorText(err)})
+	a.activity.add(Change{
+		At: a.Clock.Wall(), Cluster: r.cluster.Name, Who: callerName(r.Context()), Did: did, What: r.about,
+		Values: r.values, Error: errorText(err),
+	})
 }
 
 // stream registers a route with a streamed response. Each JSON object that f writes is flushed
@@ -327,7 +352,7 @@ func (a *API) stream(pattern, did string, f func(*request, *lines) error) {
 			return
 		}
 		out := &lines{w: w, control: http.NewResponseController(w), clock: a.Clock}
-		err = f(req, out)
+		err = req.explain(f(req, out))
 		if did != "" {
 			a.logChange(req, did, err)
 		}
@@ -447,56 +472,16 @@ func reply(w http.ResponseWriter, result any, err error) {
 	w.Header().Set("Cache-Control", "no-store")
 	if err != nil {
 		w.WriteHeader(status(err))
-		result = map[string]string{"error": errorText(err)}
+		outdated, _ := errors.AsType[conflict](err)
+		result = struct {
+			Error    string       `json:"error"`
+			Conflict []difference `json:"conflict,omitempty"`
+		}{errorText(err), outdated.differences}
 	}
 	if result == nil {
 		result = struct{}{}
 	}
 	_ = json.NewEncoder(w).Encode(result) // fails only if the client has disconnected
-}
-
-func status(err error) int {
-	var p httpError
-	var code *kerr.Error
-	switch {
-	case errors.As(err, &p):
-		return p.status
-	case errors.Is(err, admin.ErrGroupNotEmpty), errors.Is(err, admin.ErrTenantACL):
-		return http.StatusConflict
-	case !errors.As(admin.FirstFailure(err), &code):
-		return service.StatusOf(err, http.StatusBadGateway)
-	}
-	switch code {
-	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed:
-		return http.StatusForbidden
-	case kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound:
-		return http.StatusNotFound
-	case kerr.TopicAlreadyExists, kerr.NonEmptyGroup, kerr.ReassignmentInProgress:
-		return http.StatusConflict
-	}
-	if code.Retriable {
-		return http.StatusServiceUnavailable
-	}
-	return http.StatusBadRequest
-}
-
-// errorText returns the message that users see for err.
-func errorText(err error) string {
-	var rejected *admin.Error
-	var code *kerr.Error
-	switch {
-	case err == nil:
-		return ""
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, admin.ErrTimeout):
-		return "the request to the cluster timed out"
-	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return "access denied: " + err.Error()
-	case errors.As(err, &code) && err.Error() == code.Error():
-		return code.Description + " (" + code.Message + ")"
-	case errors.As(err, &rejected) && err.Error() == rejected.Error():
-		return rejected.Message
-	}
-	return err.Error()
 }
 
 // body decodes the JSON body of a request.
@@ -506,7 +491,7 @@ func body(r *request, into any) error {
 		err = service.DecodeBody(data, into, service.KnownMembers)
 	}
 	if err != nil {
-		return httpError{service.StatusOf(err, http.StatusBadRequest), "invalid request: " + err.Error()}
+		return httpError{service.StatusOf(err, http.StatusBadRequest), invalidBody(err)}
 	}
 	return nil
 }

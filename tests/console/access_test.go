@@ -53,7 +53,8 @@ func TestUsersAndPermissions(t *testing.T) {
 	b.see("Use your SASL credentials")
 	b.signInAs("billing")
 	b.see("invoices")
-	b.offers("nav.side > a.item", "Data flow", "Topics", "Consumer groups", "Queues", "Schema Registry", "Connectors", "SQL", "Activity", "Manual") // the two services are not configured, rather than denied
+	b.offers("nav.side > a.item", "Data flow", "Topics", "Consumer groups", "Queues", "Jobs",
+		"Schema Registry", "Connectors", "SQL", "Activity", "Manual") // the two services are not configured, not denied
 	b.offers("#main button:not(.sort)", "Try a new topic name")
 	b.review("limited-topics")
 	b.press("Try a new topic name")
@@ -62,9 +63,11 @@ func TestUsersAndPermissions(t *testing.T) {
 	b.visit("topics", "orders")
 	b.see("No messages.")
 	b.offers(".tabs a:not(:has(.tag))", "Messages", "Producers", "Validation", "Data flow")
-	b.until("no change", `!/Produce message|Import|Delete|Add partitions|Change/.test(document.body.innerText)`)
+	b.until("no change",
+		`!/Produce message|Topic actions|Import|Delete|Add partitions|Change/.test(document.body.innerText)`)
 	b.visit("topics", "invoices")
 	b.see("In-sync replicas")
+	b.press("Topic actions")
 	b.offers(".topic-actions button", "Produce message", "Import messages")
 	b.until("no denial", `!document.body.innerText.includes('denied')`)
 	b.review("limited-topic")

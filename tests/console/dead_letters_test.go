@@ -83,13 +83,15 @@ func TestRedriveOfShareGroups(t *testing.T) {
 	l.post("/topics/dlq.true/redrive", `{"only":["jobs"],"remove":true}`, `"to":{"jobs":1}`, `has the same message":1`, `"removed":true`)
 	l.post("/topics/dlq.false/redrive", `{"to":"other"}`, "masked fields")
 	l.post("/topics/dlq.false/redrive", `{}`, `"to":{"jobs":1}`)
-	l.command("consume jobs -e -f %p/%o:%k=%v,%h;", "1/0:k=job,trace=1;1/1:k=job,trace=1;1/2:k=job,trace=1;")
+	// Offset 2 is the marker of a transaction.
+	l.command("consume jobs -e -f %p/%o:%k=%v,%h;", "1/0:k=job,trace=1;1/1:k=job,trace=1;1/3:k=job,trace=1;")
 	l.command("topic create tiny --config max.message.bytes=100", "")
 	l.write(l.plain, "other", trap)
 	l.post("/topics/other/redrive", `{"to":"tiny","remove":true}`, "exceeds the max.message.bytes", "nothing was deleted")
 	l.command("topic create keyed --config cleanup.policy=compact", "")
-	l.post("/topics/other/redrive", `{"to":"keyed","remove":true}`, "failed after 0 messages were sent: topic keyed")
+	l.post("/topics/other/redrive", `{"to":"keyed","remove":true}`, "has no key", "nothing was deleted")
 	l.post("/topics/jobs/empty", `{}`)
+	l.command("group delete dlq.false.moldau-redrive", "") // forgets that its letter was sent
 	l.post("/topics/dlq.false/redrive", `{"remove":true}`, "is deleted or not committed", "nothing was deleted")
 }
 

@@ -101,6 +101,7 @@ func (b *tab) inspectTopics(l *ledger) {
 		call(l.T, l.console, "POST", "/access", `{"principal":"eve","resource":"topic","name":"`+name+`","pattern":"literal","operation":"read","permission":"deny"}`)
 	}
 	b.visit("topics", "shop.tiered", "acls")
+	b.press("Topic actions")
 	for _, text := range []string{"tenant shop", "in the store", "<i>alice</i>", "(prefixed)", "(wildcard)", "Delete topic"} {
 		b.see(text)
 	}
@@ -110,6 +111,7 @@ func (b *tab) inspectTopics(l *ledger) {
 	b.visit("topics", "mirrored")
 	b.see("read-only mirror: following")
 	b.visit("topics", "_moldau-mirror", "partitions")
+	b.press("Topic actions")
 	b.see("Change replication factor")
 	b.until("no deletion", `!document.body.innerText.includes('Delete')`)
 }
@@ -133,7 +135,8 @@ func (b *tab) useBackups(l *ledger, store string) {
 	commands, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll('.command')].map((e) => e.textContent)`))
 	l.must(err)
 	l.cli(strings.TrimPrefix(commands[0], "moldau"))
-	words, err := exec.Command("sh", "-c", `printf '%s\n' `+strings.TrimSuffix(strings.TrimPrefix(commands[1], "moldau start"), "--data restored")).Output()
+	flags := strings.TrimPrefix(commands[1], "moldau start --config server.properties") // node.Start configures it
+	words, err := exec.Command("sh", "-c", `printf '%s\n' `+strings.TrimSuffix(flags, "--data restored")).Output()
 	l.must(err)
 	restored := newLedger(l.T, node.Start(l, node.Options{Flags: strings.Split(strings.TrimSpace(string(words)), "\n")}).Kafka, "")
 	if got := l.cli("consume clicks-before --exit-at-end") + restored.cli("consume clicks --exit-at-end"); got != strings.Repeat("a\nb\nc\nd\ne\n", 2) {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/cluster/controller"
+	"github.com/moldau/moldau/broker/cluster/patience"
 	"github.com/moldau/moldau/broker/cluster/peerhealth"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/clock"
@@ -47,6 +48,9 @@ type loop struct {
 	compactBytes   int64      // the store's CompactBytes in this tick
 	snapshotAt     clock.Mono // when the last snapshot finished or the loop started
 	stalled        bool
+	// stallLimit grows on a slow disk, which a majority may need.
+	stallLimit patience.Timeout
+	storeBusy  time.Duration // the age of the store's call at the last tick
 
 	stop     *stopping
 	stopTill clock.Mono
@@ -59,6 +63,9 @@ func newLoop(q *Quorum) *loop {
 		Quorum: q, lastLeader: -1, snapshotAt: q.cfg.Clock.Mono(), machine: controller.New(q.cfg.Machine),
 		observers: map[observerKey]observer{}, clocks: clocks{own: middle.NewWatch(q.cfg.ClockDifferenceMax)},
 		voterLinks: voterLinks{addresses: map[int32]string{}, reports: map[int32]receivedReport{}},
+		contacts:   peerhealth.Contacts{Gap: q.cfg.Machine.SessionTimeout},
+		stallLimit: patience.Timeout{Min: q.cfg.StallLimit, Max: stallLimitMax},
+		stepBack:   stepBack{commits: patience.Timeout{Min: commitTimeoutMin, Max: commitTimeoutMax}},
 	}
 }
 
@@ -97,6 +104,7 @@ func (l *loop) run() {
 		if votersChanged {
 			l.leadershipChanged(leading)
 		}
+		l.contacts.Awake(l.cfg.Clock.Mono())
 		l.renewWaitingSessions()
 		buf, _ = l.inbox.Take(buf)
 		for _, m := range buf {
@@ -234,6 +242,9 @@ func (l *loop) tick() time.Duration {
 	if l.leadership != nil && (l.raft().State() != raft.Leader || l.raft().CurrentTerm() != l.leadership.term) {
 		l.resign()
 	}
+	if l.leadership != nil {
+		l.watchCommits(t.Mono)
+	}
 	if l.leadership == nil {
 		l.machine.StandBy(t)
 		l.watchStepBack(t.Mono)
@@ -265,7 +276,12 @@ func (l *loop) tick() time.Duration {
 // watchStore closes Raft's connections and resigns while a store call hangs, so that another voter
 // can lead. A single voter stays active, because no other node could take over.
 func (l *loop) watchStore() {
-	stalled := l.cfg.Store.Guard().Busy() > l.cfg.StallLimit
+	now, busy := l.cfg.Clock.Mono(), l.cfg.Store.Guard().Busy()
+	if busy < l.storeBusy { // a call has returned
+		l.stallLimit.Observe(now, l.storeBusy)
+	}
+	l.storeBusy = busy
+	stalled := busy > l.stallLimit.At(now)
 	if stalled == l.stalled {
 		return
 	}

@@ -5,8 +5,11 @@
 import { resourceAcls } from './acls.js';
 import { chart } from './charts.js';
 import { configTable } from './configs.js';
-import { asyncButton, breakable, button, confirmByName, dialog, errorMessage, field, foldButton, form, h, render, toast } from './dom.js';
-import { ago, bytes, count, messageCount, number, rate, timeLag } from './format.js';
+import { basedOn } from './conflict.js';
+import {
+  asyncButton, breakable, button, confirmByName, dialog, errorMessage, field, form, h, render, toast,
+} from './dom.js';
+import { ago, bytes, count, messageCount, number, offset, rate, timeLag } from './format.js';
 import { importFile } from './import.js';
 import { empty, link, navigate, poll, table } from './page.js';
 import { produce } from './produce.js';
@@ -54,8 +57,9 @@ export function show(c) {
     acls: ['ACLs', () => resourceAcls(c, path + '/acls', { resource: 'topic', name }), 'cluster:describe'],
   };
   return [
-    h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('div', { class: 'topic-tags' }, summary.box, ' ', features.box)),
-    ['topic:write', 'topic:alter', 'topic:delete', 'cluster:alter'].some(c.may) && tools,
+    h('div', { class: 'page topic-head' }, h('h1', { class: 'long' }, name),
+      h('div', { class: 'topic-tags' }, summary.box, ' ', features.box),
+      ['topic:write', 'topic:alter', 'topic:delete', 'cluster:alter'].some(c.may) && tools),
     tabs(c, 'topics', 'Topic', views),
   ];
 }
@@ -80,8 +84,16 @@ function featureTags(c, f) {
  * Returns the actions of an internal topic. The other actions would destroy its owner's state.
  * @param {Context} c @param {string} path
  */
-const internalActions = (c, path) => h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
-  c.may('cluster:alter') && asyncButton('Change replication factor', () => changeReplicas(c, path)));
+const internalActions = (c, path) => c.may('cluster:alter')
+  && actionMenu(asyncButton('Change replication factor', () => changeReplicas(c, path)));
+
+/** @param {...Child} buttons */
+function actionMenu(...buttons) {
+  const props = { popover: 'auto', class: 'menu topic-actions', id: 'topic-menu', onclick: () => menu.hidePopover() };
+  /** @type {HTMLElement} */
+  const menu = h('div', props, buttons);
+  return [h('button', { type: 'button', class: 'opens', popovertarget: menu.id }, 'Topic actions'), menu];
+}
 
 /** @param {Context} c @param {string} path */
 function reassignmentProgress(c, path) {
@@ -125,8 +137,9 @@ function tiers(all) {
     if (!tier) return [];
     const { storeUp, cacheHits, cacheMisses } = tier.leader, reads = cacheHits + cacheMisses;
     return [[
-      number(partition), bytes(tier.localBytes), bytes(tier.remoteBytes), number(tier.localStartOffset), number(tier.uploadLag),
-      reads ? `${Math.round(100 * cacheHits / reads)}%` : 'no reads', storeUp ? 'available' : h('span', { class: 'tag bad' }, 'unavailable'),
+      String(partition), bytes(tier.localBytes), bytes(tier.remoteBytes), offset(tier.localStartOffset),
+      number(tier.uploadLag),
+      reads ? `${Math.floor(100 * cacheHits / reads)}%` : 'no reads', storeUp ? 'available' : h('span', { class: 'tag bad' }, 'unavailable'),
     ]];
   });
   if (!rows.length) return null;
@@ -140,11 +153,13 @@ function tiers(all) {
 function partitionRow(p, atMost, hasLeaderRacks) {
   const isr = p.isr ?? [];
   return [
-    number(p.partition),
+    String(p.partition),
     p.leader < 0 ? h('span', { class: 'tag bad' }, 'none') : [String(p.leader), hasLeaderRacks || p.leader === p.replicas[0] ? null : [' ', h('small', null, 'not preferred')]],
     p.replicas.join(', '),
     isr.length < p.replicas.length ? h('span', { class: 'tag warn' }, isr.join(', ') || 'none') : isr.join(', '),
-    number(p.start), number(p.end), messageCount(p.end - p.start, atMost), bytes(p.bytes),
+    ...(p.outdated ? ['unknown', 'unknown', 'unknown']
+      : [offset(p.start), offset(p.end), messageCount(p.end - p.start, atMost)]),
+    bytes(p.bytes),
   ];
 }
 
@@ -171,15 +186,16 @@ function producers(c, path) {
 
 /** @param {Context} c @param {string} name @param {string} path */
 function actions(c, name, path) {
-  const emptyTopic = () => confirmByName({
+  const emptyTopic = () => confirmEmpty(basedOn(c, path + '/state'));
+  const confirmEmpty = (/** @type {ReturnType<typeof basedOn>} */ send) => confirmByName({
     name, title: `Delete all messages in ${name}?`, label: 'Delete messages', text: 'All messages will be permanently deleted. The topic and its configuration remain.',
   }, async () => {
-    await c.send('POST', path + '/empty');
+    await send('POST', path + '/empty');
     dispatchEvent(new Event('messages-changed'));
   });
-  return h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
-    foldButton('Topic actions'),
-    c.may('topic:write') && !c.may('topic:read') && button('Produce message', () => produce(c, path, null)), // The Messages tab is hidden.
+  return actionMenu(
+    c.may('topic:write') && !c.may('topic:read') &&
+      button('Produce message', () => produce(c, path)), // The Messages tab is hidden.
     c.may('topic:write') && button('Import messages', () => importFile(c, path)),
     c.may('topic:alter') && asyncButton('Add partitions', () => addPartitions(c, path)),
     c.may('cluster:alter') && asyncButton('Change replication factor', () => changeReplicas(c, path)),
@@ -190,7 +206,7 @@ function actions(c, name, path) {
 async function addPartitions(c, path) {
   /** @type {Topic} */
   const t = await c.get(path);
-  const n = t.partitions.length;
+  const n = t.partitions.length, send = basedOn(c, path + '/state');
   dialog('Add partitions', (close) => {
     const total = h('input', { type: 'number', min: n + 1, value: n + 1, required: true, autofocus: true });
     return form('Add partitions', [
@@ -198,7 +214,7 @@ async function addPartitions(c, path) {
         'so consumers may see new messages for a key before older ones. This cannot be undone.'),
       field('Total number of partitions', total),
     ], async () => {
-      await c.send('POST', path + '/partitions', { count: Number(total.value) });
+      await send('POST', path + '/partitions', { count: Number(total.value) });
       close();
       navigate(link(c, 'topics', t.name, 'partitions'));
     }, button('Cancel', close));
@@ -218,14 +234,21 @@ async function changeReplicas(c, path) {
       if (!selected.length) throw new Error('Select at least one broker.');
       return { replicas: Number(factor.value), nodes: selected.length === brokers.length ? [] : selected };
     };
+    const single = h('input', { type: 'checkbox' });
+    const risk = h('label', { class: 'check', hidden: true }, single, 'Keep one copy, which is lost if its disk fails');
+    /** @type {object | undefined} The plan that the dialog shows. */
+    let seen;
     let latest = 0, timer = 0; // Responses to earlier previews are ignored.
     const preview = async () => {
       const id = ++latest;
       clearTimeout(timer);
+      single.required = Number(factor.value) === 1 && t.replicas > 1;
+      risk.hidden = !single.required;
       try {
-        /** @type {ReassignmentPlan} */
+        /** @type {ReassignmentPlan & {seen: object}} */
         const p = await c.send('POST', path + '/replicas?dry=1', body());
         if (id !== latest) return;
+        seen = p.seen;
         render(plan, p.moves.length ? [
           h('p', null, `${count(p.moves.length, 'partition')} will be reassigned, and ${bytes(p.bytes)} will be copied between brokers.`),
           table([{ text: 'Partition', class: 'num' }, 'Current replicas', 'New replicas'], p.moves.slice(0, 50).map((m) => [String(m.partition), m.from.join(', '), m.to.join(', ')])),
@@ -235,11 +258,20 @@ async function changeReplicas(c, path) {
       }
       if (id === latest && plan.isConnected) timer = setTimeout(preview, 2000); // The assignment can change while the dialog is open.
     };
-    const fields = h('div', { class: 'stack', oninput: preview }, field('Replication factor', factor), brokers.length > 1 ? h('fieldset', null, h('legend', null, 'Eligible brokers'),
+    let previewed = Promise.resolve();
+    const oninput = () => {
+      seen = undefined;
+      render(plan);
+      previewed = preview();
+    };
+    const fields = h('div', { class: 'stack', oninput }, field('Replication factor', factor),
+      brokers.length > 1 ? h('fieldset', null, h('legend', null, 'Eligible brokers'),
       brokers.map((b) => h('label', { class: 'check' }, b.checkbox, `${b.id}${b.rack ? ` (rack ${b.rack})` : ''}`))) : null);
     const limit = field('Throttle (MB/s)', throttle, 'Maximum rate at which each broker copies replicas.');
-    return form('Reassign', [fields, limit, plan], async () => {
-      await c.send('POST', path + '/replicas', { ...body(), throttle: Math.ceil(Number(throttle.value) * 1e6) });
+    return form('Reassign', [fields, limit, plan, risk], async () => {
+      await previewed;
+      const bytesPerSecond = Math.ceil(Number(throttle.value) * 1e6);
+      await c.send('POST', path + '/replicas', { ...body(), seen, throttle: bytesPerSecond });
       close();
       navigate(link(c, 'topics', t.name, 'partitions'));
     }, button('Cancel', close));

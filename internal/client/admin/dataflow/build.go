@@ -29,6 +29,9 @@ func Build(f *Facts) *Graph {
 		b.addMirror(m)
 	}
 	b.addGroups()
+	for _, n := range b.sorted {
+		b.markProgress(n)
+	}
 	slices.SortFunc(b.sorted, worstFirst)
 	for _, n := range b.sorted {
 		slices.SortFunc(n.links, func(x, y link) int { return cmp.Or(worstFirst(x.other, y.other), cmp.Compare(x.Role, y.Role)) })
@@ -110,7 +113,11 @@ func outputRate(n *Node) *float64 {
 }
 
 func firstLine(text string) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	line, rest, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	if strings.HasSuffix(line, ":") { // the cause is on the next line
+		cause, _, _ := strings.Cut(strings.TrimSpace(rest), "\n")
+		line += " " + cause
+	}
 	if runes := []rune(line); len(runes) > errorRunesMax {
 		return string(runes[:errorRunesMax]) + "…"
 	}
