@@ -11,7 +11,8 @@ import (
 // pure lists the packages whose results depend only on their input. Their subpackages are pure too,
 // unless impure lists them.
 var (
-	pure   = append(slices.Clone(purePackages), "broker/cluster/raftmeta/vigil", "broker/cluster/patience", "internal/client/balance", "internal/client/health", "balancer/internal/policy", "sim/internal/search")
+	pure = append(slices.Clone(purePackages), "broker/cluster/raftmeta/vigil", "broker/cluster/patience",
+		"internal/client/balance", "internal/client/health", "balancer/internal/policy", "sim/internal/search")
 	impure = []string{"broker/storage/seglog/logdir", "broker/metadata/metaimage/published", "internal/client/balance/clusterload", "internal/client/balance/moves", "internal/client/health/gather"}
 )
 

@@ -84,7 +84,8 @@ func Histories() []Plant {
 		{
 			Name: "history-kafka-15489", Scenario: "controller-minority", By: []string{"liveness"},
 			About: "an active controller does not notice that it is isolated",
-			Edits: []Edit{{"broker/cluster/raftmeta/transport.go", "Transport.appendEntries", "target := raft.ServerAddress(id)",
+			Edits: []Edit{{"broker/cluster/raftmeta/transport.go", "Transport.appendEntries",
+				"target := raft.ServerAddress(id)",
 				`target := raft.ServerAddress(id)
 if len(args.Entries) == 0 {
 go func() { _ = t.NetworkTransport.AppendEntries(id, target, args, new(raft.AppendEntriesResponse)) }()

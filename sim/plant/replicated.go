@@ -88,7 +88,8 @@ func replicated() []Plant {
 		{
 			Name: "unreachable-leader-stays", Scenario: "degraded-minority", By: []string{"liveness"},
 			About: "a leader that its followers cannot reach is not replaced",
-			Edits: []Edit{{"broker/cluster/controller/avoid.go", "decisionBuilder.replaceAvoided", "if !a.settled() {", "if !a.settled() || true {"}},
+			Edits: []Edit{{"broker/cluster/controller/avoid.go", "decisionBuilder.replaceAvoided",
+				"if !a.settled() {", "if !a.settled() || true {"}},
 		},
 		{
 			Name: "timeouts-are-fixed", Scenario: "degraded-minority", By: []string{"liveness"},
@@ -109,7 +110,8 @@ func replicated() []Plant {
 			About: "one silent broker deposes the controller, and one peer without a controller reassures a broker",
 			Edits: []Edit{
 				{"broker/cluster/peerhealth/succession.go", "Comparison.Gains", "!most &&", "!most && false &&"},
-				{"broker/cluster/peerhealth/isolation.go", "Isolation.Decide", "reached < missed", "reached < min(missed+1, 2)"},
+				{"broker/cluster/peerhealth/isolation.go", "Isolation.Decide",
+					"reached < missed", "reached < min(missed+1, 2)"},
 			},
 		},
 		{

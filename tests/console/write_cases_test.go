@@ -114,7 +114,8 @@ func (b *tab) tryConflict(c writeCase) {
 		return
 	}
 	b.until("the conflict "+c.conflict, fmt.Sprintf(
-		`[...document.querySelectorAll('[role=alert], dialog .error')].some((e) => e.innerText.includes(%q))`, c.conflict))
+		`[...document.querySelectorAll('[role=alert], dialog .error')]`+
+			`.some((e) => e.innerText.includes(%q))`, c.conflict))
 	b.screenshot("conflict-" + name)
 	if c.applied(name) {
 		b.t.Error("the change was applied despite the conflict")

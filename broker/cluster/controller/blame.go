@@ -52,7 +52,8 @@ func (m *Machine) noteReport(s *session, req *kmsg.BrokerHeartbeatRequest) {
 func (m *Machine) verdict(t Times, s *session) peerhealth.Verdict {
 	a := &m.avoidance
 	stuck := t.Mono.Sub(s.advancedAt) > m.SessionTimeoutOf(s.id)
-	return peerhealth.Verdict{Avoided: a.brokers, Inquiry: a.inquires(), LeftBehind: stuck && slices.Contains(a.brokers, s.id)}
+	leftBehind := stuck && slices.Contains(a.brokers, s.id)
+	return peerhealth.Verdict{Avoided: a.brokers, Inquiry: a.inquires(), LeftBehind: leftBehind}
 }
 
 // chooseAvoided updates the avoided brokers. The links of a broker that is out of service do not count
@@ -82,7 +83,8 @@ func (m *Machine) chooseAvoided(t Times) {
 	})
 	a.suspects = append(rest.Culprits(x.evidence(t)), stranded...)
 	slices.Sort(a.suspects)
-	a.brokers = slices.DeleteFunc(slices.Clone(a.brokers), func(b int32) bool { return !slices.Contains(a.suspects, b) })
+	cleared := func(b int32) bool { return !slices.Contains(a.suspects, b) }
+	a.brokers = slices.DeleteFunc(slices.Clone(a.brokers), cleared)
 	if x.inquiryEnds(t) {
 		for _, b := range a.suspects {
 			if !slices.Contains(a.brokers, b) {

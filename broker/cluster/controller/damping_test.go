@@ -100,3 +100,13 @@ func TestAvoidedBrokerLeadsAPartitionThatNeedsIt(t *testing.T) {
 	f.run(2*time.Second, reports{1: sees(ids{2, 3}), 2: sees(ids{1, 3}), 3: sees(ids{2}, 1)})
 	f.wantPartition(3, 1, 3)
 }
+
+func TestNeededSlowBrokerGetsNoLeadershipsBack(t *testing.T) {
+	f := newFixture(t, append(ordersTopic(healthyPartition()), ordersConfigs("min.insync.replicas=3")...)...)
+	f.cfg.RebalanceInterval, f.nextRebalance = time.Second, 0
+	f.run(demoteAfter+time.Second, reports{1: slow, 2: fast, 3: fast})
+	f.run(5*time.Second, reports{1: slow, 2: fast})
+	f.wantPartition(2, 1, 2)
+	f.run(5*time.Second, reports{1: fast, 2: fast})
+	f.wantPartition(1, 1, 2)
+}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -59,6 +60,12 @@ func (x *decisionBuilder) reviewDemoted(t Times, b *metaimage.Broker, s *session
 	}
 }
 
+// slow reports whether a broker would be demoted if the cluster did not need it.
+func (x *decisionBuilder) slow(broker int32) bool {
+	s := x.liveSession(broker)
+	return s != nil && s.slow != peerhealth.NotSlow && s.report.Demotable
+}
+
 // demotionCause returns the reason to demote a broker, or NotSlow.
 func (x *decisionBuilder) demotionCause(t Times, s *session, lasted time.Duration) peerhealth.Cause {
 	if s.slow != peerhealth.NotSlow && lasted >= demoteAfter {
@@ -94,7 +101,7 @@ func (x *decisionBuilder) measure(t Times, b *metaimage.Broker, s *session) (las
 			}
 		}
 	}
-	slow := peerhealth.Slow(s.report.Latency, peers, peerhealth.Cause(b.Demotion))
+	slow := peerhealth.Slow(s.report.Latency, peers, cmp.Or(s.slow, peerhealth.Cause(b.Demotion)))
 	if slow != s.slow || s.slowSince < x.m.activeSince {
 		s.slow = slow
 		s.slowSince = t.Mono

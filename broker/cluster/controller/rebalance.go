@@ -32,7 +32,7 @@ func (m *Machine) rebalance(t Times) []metarecord.Record {
 			}
 			c := x.newChange(topic, p)
 			preferred := c.preferred()
-			if m.stalledReplica(p, preferred) {
+			if m.stalledReplica(p, preferred) || x.slow(preferred) {
 				continue
 			}
 			if i, ok := m.sessions.find(preferred); ok && m.sessions.list[i].isCorrupt(kafka.TopicPartition{Topic: topic.ID, Partition: p.ID}, t.Mono) {

@@ -242,8 +242,8 @@ func (u *Uplink) call(l *link, req kmsg.Request, timeout time.Duration) (*link, 
 	return l, resp, nil
 }
 
-// roundTrip sends a request on a link. If its timeout is requestTimeout, that adapts to the controller's commits. A broker
-// that gave up on a heartbeat would be fenced, which takes further commits.
+// roundTrip sends a request on a link. If its timeout is requestTimeout, that adapts to the controller's commits.
+// A broker that gave up on a heartbeat would be fenced, which takes further commits.
 func (u *Uplink) roundTrip(l *link, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	if timeout != requestTimeout {
 		return l.roundTrip(req, timeout)

@@ -99,11 +99,12 @@ func controllerEvents() []Event {
 			Action: "Unless the node is demoted, check that the brokers can connect to its controller listener.",
 		},
 		{
-			Name:    "controller-commits-stuck",
-			Level:   "WARN",
-			Meaning: "The active controller gives up its role, because nothing commits although the other voters respond.",
-			Attrs:   []Attr{{"waited-ms", "time without a commit"}},
-			Action:  "Check the MTU of this node's links, and the disk of its metadata log.",
+			Name:  "controller-commits-stuck",
+			Level: "WARN",
+			Meaning: "The active controller gives up its role, because nothing commits although the other " +
+				"voters respond.",
+			Attrs:  []Attr{{"waited-ms", "time without a commit"}},
+			Action: "Check the MTU of this node's links, and the disk of its metadata log.",
 		},
 		{
 			Name:  "peer-unreachable",

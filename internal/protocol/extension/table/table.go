@@ -270,9 +270,10 @@ func Rows() []Row {
 		},
 		{
 			Name: "TagProbe", Kind: MessageTag, Number: 10500, Since: "0.5.0",
-			Messages:   []string{"DescribeClusterRequest", "DescribeClusterResponse"},
-			Purpose:    "probes a broker, and asks when an active controller last responded to it.",
-			Encoding:   "Request: padding. Response: milliseconds since then int32, then as much padding, up to 12 KiB.",
+			Messages: []string{"DescribeClusterRequest", "DescribeClusterResponse"},
+			Purpose:  "probes a broker, and asks when an active controller last responded to it.",
+			Encoding: "Request: padding. Response: milliseconds since then int32, then as much padding, " +
+				"up to 12 KiB.",
 			Permission: "none",
 		},
 		{
@@ -368,8 +369,9 @@ func Rows() []Row {
 		},
 		{
 			Name: "TagVerdict", Kind: MessageTag, Number: 10010, Since: "0.6.0",
-			Messages:   []string{"BrokerHeartbeatResponse"},
-			Purpose:    "asks the broker to probe all its peers, or tells an avoided broker that its metadata does not advance.",
+			Messages: []string{"BrokerHeartbeatResponse"},
+			Purpose: "asks the broker to probe all its peers, or tells an avoided broker that its " +
+				"metadata does not advance.",
 			Encoding:   "Flags int8 (1: probe all peers, 2: the metadata does not advance).",
 			Permission: clusterAction,
 		},

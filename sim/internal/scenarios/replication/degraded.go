@@ -41,8 +41,9 @@ func DegradedMinority() harness.Scenario {
 	return harness.Scenario{
 		Name:   "degraded-minority",
 		Weight: 3,
-		About: "a minority of the nodes has closed ports, broken, lossy, distant or flapping links, a wrong MTU, " +
-			"slow or hung disks, or pauses, until the end: clients keep making progress, and the changes of leaders end",
+		About: "a minority of the nodes has closed ports, broken, lossy, distant or flapping links, " +
+			"a wrong MTU, slow or hung disks, or pauses, until the end: clients keep making progress, " +
+			"and the changes of leaders end",
 		Strikes: 30 * time.Second,
 		Plan: func(d *harness.Draw) harness.Plan {
 			five := draws.Shape{Nodes: 5, Voters: 5, Groups: 5}
@@ -77,7 +78,8 @@ func DegradedMinority() harness.Scenario {
 			g.Set("leader.imbalance.check.interval.seconds", draws.OneOf(d.Rand, 1, 5, 300))
 			if layout.Nodes == 2*zones && !layout.Dedicated {
 				for i := range g.Nodes {
-					g.Nodes[i].Own = append(g.Nodes[i].Own, config.Property{Name: "broker.rack", Value: fmt.Sprint(i % zones)})
+					rack := config.Property{Name: "broker.rack", Value: fmt.Sprint(i % zones)}
+					g.Nodes[i].Own = append(g.Nodes[i].Own, rack)
 				}
 			}
 			g.AddClients(func(draw *rand.Rand, topics []*actor.Topic) []actor.Actor {

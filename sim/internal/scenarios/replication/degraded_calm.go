@@ -73,7 +73,8 @@ func (d *decisions) expectCalm(s *harness.Stage, suspects []*world.Node) {
 			leaders = max(leaders, changes)
 		}
 	}
-	healthy := slices.DeleteFunc(slices.Clone(d.blamed), func(n *world.Node) bool { return slices.Contains(suspects, n) })
+	suspect := func(n *world.Node) bool { return slices.Contains(suspects, n) }
+	healthy := slices.DeleteFunc(slices.Clone(d.blamed), suspect)
 	s.Leave(history.Leftover{What: "changes of the controller", Count: d.controllers, Allowed: controllerChangesMax})
 	s.Leave(history.Leftover{What: "changes of one partition's leader", Count: leaders, Allowed: leaderChangesMax})
 	s.Leave(history.Leftover{What: "healthy brokers that were avoided or demoted", Count: int64(len(healthy))})

@@ -82,7 +82,8 @@ func flapLink(s *harness.Stage, seen *decisions) {
 	}
 	ends := slices.DeleteFunc(slices.Clone(s.World.Nodes()), func(n *world.Node) bool { return n == s.Controller() })
 	down, up := s.Between(5*time.Second, 7*time.Second), s.Between(5*time.Second, 7*time.Second)
-	s.World.Trace("inject", fmt.Sprintf("degraded-minority: %s and %s, down for %v and up for %v", ends[0].Host, ends[1].Host, down, up))
+	s.World.Trace("inject", fmt.Sprintf("degraded-minority: %s and %s, down for %v and up for %v",
+		ends[0].Host, ends[1].Host, down, up))
 	seen.restart()
 	for failures := range dampedAfter + 1 {
 		s.Disconnect(ends[0], ends[1])
