@@ -260,5 +260,12 @@ func filter(req kmsg.Request, resp kmsg.Response, j *authorizer) {
 			}
 		}
 		r.Groups = seen
+	case *kmsg.DescribeShareGroupOffsetsResponse:
+		hidden := func(t kmsg.DescribeShareGroupOffsetsResponseGroupTopic) bool {
+			return !j.rules.Allowed(j.who, acl.Describe, acl.Topic, t.Topic)
+		}
+		for i := range r.Groups {
+			r.Groups[i].Topics = slices.DeleteFunc(r.Groups[i].Topics, hidden)
+		}
 	}
 }

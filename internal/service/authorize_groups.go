@@ -26,6 +26,11 @@ func groupsOf(req kmsg.Request) (groups []string, ok bool) {
 		return r.Groups, true
 	case *kmsg.ShareGroupDescribeRequest:
 		return r.GroupIDs, true
+	case *kmsg.DescribeShareGroupOffsetsRequest: // filter authorizes the topics
+		for _, g := range r.Groups {
+			groups = append(groups, g.GroupID)
+		}
+		return groups, true
 	case *kmsg.OffsetFetchRequest: // filterOffsets authorizes the topics
 		if r.Version < 8 {
 			return []string{r.Group}, true

@@ -89,7 +89,8 @@ func (d *authorizingConn) Write(b []byte) (int, error) {
 		return 0, &denied{d.caller.who.Principal, n.op, n.on, n.name}
 	}
 	switch r := req.(type) {
-	case *kmsg.MetadataRequest, *kmsg.ListGroupsRequest, *kmsg.OffsetFetchRequest:
+	case *kmsg.MetadataRequest, *kmsg.ListGroupsRequest, *kmsg.OffsetFetchRequest,
+		*kmsg.DescribeShareGroupOffsetsRequest:
 		d.expect(pendingRequest{req: req})
 	case *kmsg.ProduceRequest:
 		if r.Acks != 0 { // acks=0 has no response
