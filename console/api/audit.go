@@ -34,6 +34,23 @@ type auditLine struct {
 	audit.Entry
 	At   int64  `json:"at"`
 	Node string `json:"node"`
+
+	offset int64
+}
+
+// auditScan is what one request has read of a partition.
+type auditScan struct {
+	lines  []auditLine // the matches, by descending offset
+	from   int64       // the lowest offset that was covered
+	oldest int64       // the time of the last line that was read, or 0 if no line is left before it
+}
+
+// endAt leaves the first line before a time, and all lower offsets, to the next page.
+func (s *auditScan) endAt(at int64) {
+	i := slices.IndexFunc(s.lines, func(l auditLine) bool { return l.At < at })
+	if i >= 0 {
+		s.lines, s.from = s.lines[:i], s.lines[i].offset+1
+	}
 }
 
 // auditPage is a part of the audit log, newest first.
@@ -79,16 +96,26 @@ func (r *request) readAudit() (*auditPage, error) {
 	if err != nil {
 		return nil, err
 	}
-	page := &auditPage{Topic: topic, Lines: []auditLine{}}
-	var cursor []string
-	hasOlder := false
+	// The page ends where the busiest partition's part ends. Otherwise it would have gaps that the next page fills.
+	scans := make([]auditScan, len(ends))
+	var horizon int64
 	for partition, end := range ends {
-		from, err := r.scanAudit(page, int32(partition), starts[partition], end)
+		scans[partition], err = r.scanAudit(topic, int32(partition), starts[partition], end)
 		if err != nil {
 			return nil, err
 		}
-		cursor = append(cursor, strconv.FormatInt(from, 10))
-		hasOlder = hasOlder || from > starts[partition]
+		horizon = max(horizon, scans[partition].oldest)
+	}
+	page := &auditPage{Topic: topic, Lines: []auditLine{}}
+	var cursor []string
+	hasOlder := false
+	for partition, scan := range scans {
+		if scan.oldest < horizon { // one partition always advances, even if its times are out of order
+			scan.endAt(horizon)
+		}
+		page.Lines = append(page.Lines, scan.lines...)
+		cursor = append(cursor, strconv.FormatInt(scan.from, 10))
+		hasOlder = hasOlder || scan.from > starts[partition]
 	}
 	if hasOlder {
 		page.Older = strings.Join(cursor, ",")
@@ -133,34 +160,38 @@ func (r *request) auditRange(topic string) (ends, starts []int64, err error) {
 	return ends, starts, nil
 }
 
-// scanAudit reads a partition backward until it has found a page of lines, and returns the lowest offset that it
-// has covered.
-func (r *request) scanAudit(page *auditPage, partition int32, start, end int64) (from int64, err error) {
-	reader := records.Reader{Client: r.client, Topic: page.Topic}
+// scanAudit reads a partition backward until it has found a page of lines.
+func (r *request) scanAudit(topic string, partition int32, start, end int64) (scan auditScan, err error) {
+	reader := records.Reader{Client: r.client, Topic: topic}
 	reader.Memory, reader.Decompressor = r.api.Memory, r.api.Decompressor
 	kind, text := r.URL.Query().Get("kind"), strings.ToLower(r.URL.Query().Get("q"))
-	found := 0
-	for from = end; from > max(start, end-auditScanMax); {
-		step := make([]*records.Record, min(from-start, auditStep))
+	for scan.from = end; scan.from > max(start, end-auditScanMax); {
+		step := make([]*records.Record, min(scan.from-start, auditStep))
 		for i := range step {
-			step[i], err = reader.At(r.Context(), r.api.Clock, partition, from-int64(len(step)-i))
+			step[i], err = reader.At(r.Context(), r.api.Clock, partition, scan.from-int64(len(step)-i))
 			if err != nil {
-				return 0, err
+				return scan, err
 			}
 		}
 		for _, record := range slices.Backward(step) {
-			from--
-			line, isValid := parseAuditLine(record)
-			if isValid && line.matches(kind, text) {
-				page.Lines = append(page.Lines, line)
-				found++
+			if len(scan.lines) == pageSize {
+				return scan, nil
 			}
-			if found == pageSize {
-				return from, nil
+			scan.from--
+			line, isValid := parseAuditLine(record)
+			if !isValid {
+				continue
+			}
+			line.offset, scan.oldest = scan.from, line.At
+			if line.matches(kind, text) {
+				scan.lines = append(scan.lines, line)
 			}
 		}
 	}
-	return from, nil
+	if scan.from <= start {
+		scan.oldest = 0
+	}
+	return scan, nil
 }
 
 func parseAuditLine(record *records.Record) (line auditLine, isValid bool) {
