@@ -76,6 +76,10 @@ func (o colleague) connectorCases(dir string) []writeCase {
 			`"offset":{"kafka_offset":` + offset + `}}]}`
 	}
 	stopped, advanced := o.does(createTopic, create), o.does(createTopic, addRecord, create, setOffset("1"))
+	filled := func(name string) {
+		o.does(createTopic, addRecord, create)(name)
+		o.awaitRecord(name)
+	}
 	edit, advance := o.does("PATCH "+path+`/config {"tasks.max":"7"}`), o.does(setOffset("7"))
 	asJSON := func(open func(*tab, string), text string) func(*tab, string) {
 		return func(b *tab, name string) {
@@ -127,7 +131,7 @@ func (o colleague) connectorCases(dir string) []writeCase {
 		applied: o.misses(path+"/offsets", "kafka_offset"), interfere: advance, conflict: "offset 7",
 	}, {
 		name: "set offset", routes: []string{"PATCH /connect/connectors/{name}/offsets"}, submit: "Set offset",
-		open:    o.opens(stopped, "connectors/NAME", "Set offset", "Partition", "0", "Next offset", "1"),
+		open:    o.opens(filled, "connectors/NAME", "Set offset", "Partition", "0", "Next offset", "1"),
 		applied: o.finds(path+"/offsets", `"kafka_offset":1`), interfere: advance, conflict: "offset 7",
 	}}
 }

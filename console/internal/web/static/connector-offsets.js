@@ -1,11 +1,11 @@
 // The offsets of a connector, and the dialogs that change them.
 /** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
-/** @import { ConnectorOffset } from './types.js' */
-import { isUnconfirmed } from './api.js';
+/** @import { ConnectorConfig, ConnectorOffset, ConnectorStatus, Topic } from './types.js' */
+import { ApiError, isUnconfirmed } from './api.js';
 import { Basis } from './conflict.js';
 import { button, confirmByName, dialog, errorMessage, field, form, h, select } from './dom.js';
-import { link, navigate, table } from './page.js';
+import { link, navigate, poll, table } from './page.js';
 
 const rowsMax = 200;
 
@@ -42,7 +42,7 @@ async function change(c, name, basis, method, body) {
 }
 
 /** @param {Context} c @param {string} name @param {ConnectorOffset[]} offsets */
-export function resetOffsets(c, name, offsets) {
+function resetOffsets(c, name, offsets) {
   const basis = new Basis(stateOf(offsets));
   confirmByName({
     name, title: `Reset the offsets of ${name}?`, label: 'Reset offsets',
@@ -51,10 +51,54 @@ export function resetOffsets(c, name, offsets) {
 }
 
 /**
+ * Creates the offsets on a connector's page. They load separately, because their coordinator can be down.
+ * @param {Context} c @param {string} name
+ */
+export function offsetSection(c, name) {
+  /** @returns {Promise<[ConnectorOffset[], ConnectorStatus, ConnectorConfig]>} */
+  const load = () => Promise.all([
+    loadOffsets(c, name), c.get(connectorPath(name) + '/status'), c.get(connectorPath(name) + '/config'),
+  ]);
+  /** @param {unknown} err */
+  const unknown = (err) => h('p', { class: 'note unknown wrap' }, 'The offsets are unknown: ', errorMessage(err));
+  return poll(c, load, ([offsets, status, config]) => h('div', { class: 'stack' },
+    offsets.length ? offsetTable(offsets) : h('p', { class: 'muted' }, 'No committed offsets.'),
+    c.readOnly ? null : h('div', { class: 'tools' }, status.connector.state === 'STOPPED' ? [
+      status.type === 'sink' && button('Set offset', () => setSinkOffset(c, name, offsets, config.topics ?? '')),
+      offsets.length > 0 && button('Reset offsets', () => resetOffsets(c, name, offsets)),
+    ] : h('small', null, 'Stop the connector to change its offsets.')),
+  ), undefined, unknown).box;
+}
+
+/**
+ * Throws an error for a position that a sink cannot reach. Workers accept any offset of any existing partition.
+ * @param {Context} c @param {string} topics The sink's topics, which are empty if it uses a pattern.
+ * @param {string} topic @param {number} partition @param {number} offset
+ */
+async function checkPosition(c, topics, topic, partition, offset) {
+  if (topics.trim() && !topics.split(',').some((own) => own.trim() === topic)) {
+    throw new Error(`This connector does not read the topic ${topic}. Enter one of its topics: ${topics}.`);
+  }
+  /** @type {Topic | null} */
+  let found = null;
+  try {
+    found = await c.get('/topics/' + encodeURIComponent(topic));
+  } catch (err) { // A user may manage a connector without access to its topics.
+    if (!(err instanceof ApiError && [403, 404].includes(err.status))) throw err;
+  }
+  if (!found) return;
+  const end = found.partitions.find((p) => p.partition === partition)?.end;
+  if (end === undefined) {
+    throw new Error(`${topic} has no partition ${partition}. Enter one from 0 to ${found.partitions.length - 1}.`);
+  }
+  if (end >= 0 && offset > end) throw new Error(`The partition ends at offset ${end}. Enter at most that offset.`);
+}
+
+/**
  * Opens the dialog that sets one offset of a sink, which need not have committed any.
  * @param {Context} c @param {string} name @param {ConnectorOffset[]} offsets @param {string} topics
  */
-export function setSinkOffset(c, name, offsets, topics) {
+function setSinkOffset(c, name, offsets, topics) {
   const basis = new Basis(stateOf(offsets));
   dialog('Set offset', (close) => {
     const topic = h('input', { required: true, value: topics.includes(',') ? '' : topics.trim() });
@@ -63,6 +107,7 @@ export function setSinkOffset(c, name, offsets, topics) {
       field('Topic', topic), field('Partition', partition),
       field('Next offset', offset, 'To skip a record that fails, enter its offset plus 1.'),
     ], async () => {
+      await checkPosition(c, topics, topic.value.trim(), Number(partition.value), Number(offset.value));
       await change(c, name, basis, 'PATCH', { offsets: [{
         partition: { kafka_topic: topic.value.trim(), kafka_partition: Number(partition.value) },
         offset: { kafka_offset: Number(offset.value) },

@@ -1,12 +1,12 @@
 // The list of connectors, and the page of one connector.
 /** @import { Context } from './page.js' */
-/** @import { ConnectorConfig, ConnectorList, ConnectorOffset, ConnectorStatus, PropertyDefinition } from './types.js' */
+/** @import { ConnectorConfig, ConnectorList, ConnectorStatus, PropertyDefinition } from './types.js' */
 import { isUnconfirmed } from './api.js';
 import { Basis } from './conflict.js';
 import { connectorCharts } from './connector-charts.js';
 import { HIDDEN, isSecret } from './connector-fields.js';
 import { checkConfig, editConnector, pluginPath } from './connector-form.js';
-import { connectorPath, offsetTable, resetOffsets, setSinkOffset } from './connector-offsets.js';
+import { connectorPath, offsetSection } from './connector-offsets.js';
 import { asyncButton, breakable, button, confirmByName, h, toast } from './dom.js';
 import { count } from './format.js';
 import { empty, link, navigate, poll, table } from './page.js';
@@ -48,15 +48,14 @@ function trace(text) {
 
 /** @param {Context} c @param {string} name @param {string} path */
 async function loadConnector(c, name, path) {
-  const [status, config, offsets, topics] = await Promise.all([
+  const [status, config, topics] = await Promise.all([
     /** @type {Promise<ConnectorStatus>} */ (c.get(path + '/status')),
     /** @type {Promise<ConnectorConfig>} */ (c.get(path + '/config')),
-    // Older Kafka Connect workers do not have these two endpoints.
-    /** @type {Promise<{offsets?: ConnectorOffset[]}>} */ (c.get(path + '/offsets')).catch(() => null),
+    // Older Kafka Connect workers do not have this endpoint.
     /** @type {Promise<Record<string, {topics?: string[]}>>} */ (c.get(path + '/topics')).catch(() => null),
   ]);
   const definitions = await /** @type {Promise<PropertyDefinition[]>} */ (c.get(pluginPath(config['connector.class']) + '/config')).catch(() => []);
-  return { status, config, definitions, offsets: offsets?.offsets ?? [], topics: topics?.[name]?.topics ?? [] };
+  return { status, config, definitions, topics: topics?.[name]?.topics ?? [] };
 }
 
 /** @param {Context} c @param {string} name */
@@ -80,8 +79,8 @@ function showConnector(c, name) {
     navigate(link(c, 'connectors'));
   });
 
-  const charts = connectorCharts(c, path);
-  const { box, refresh } = poll(c, () => loadConnector(c, name, path), ({ status, config, definitions, offsets, topics }) => {
+  const charts = connectorCharts(c, path), offsets = offsetSection(c, name);
+  const { box, refresh } = poll(c, () => loadConnector(c, name, path), ({ status, config, definitions, topics }) => {
     const { connector, tasks } = status, stopped = connector.state === 'STOPPED';
     return [
       h('p', { class: 'summary' }, stateTag(connector.state), ' ', h('span', { class: 'tag' }, status.type), ' ', h('small', null, 'Worker ' + connector.worker_id)),
@@ -100,11 +99,7 @@ function showConnector(c, name) {
       status.type === 'sink' ? h('p', null, 'Consumer group: ', h('a', { class: 'link', href: link(c, 'groups', 'connect-' + name) }, 'connect-' + name)) : null,
       charts,
       h('h2', { class: 'section' }, 'Offsets'),
-      offsets.length ? offsetTable(offsets) : h('p', { class: 'muted' }, 'No committed offsets.'),
-      c.readOnly ? null : h('div', { class: 'tools' }, stopped ? [
-        status.type === 'sink' && button('Set offset', () => setSinkOffset(c, name, offsets, config.topics ?? '')),
-        offsets.length > 0 && button('Reset offsets', () => resetOffsets(c, name, offsets)),
-      ] : h('small', null, 'Stop the connector to change its offsets.')),
+      offsets,
       h('h2', { class: 'section' }, 'Configuration'),
       table(['Property', 'Value'], Object.entries(config).sort().map(([k, v]) => [
         h('span', { class: 'wrap' }, breakable(k)), h('code', { class: 'wrap' }, isSecret(k, definitions) ? HIDDEN : breakable(String(v))),
