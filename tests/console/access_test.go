@@ -176,7 +176,7 @@ func (b *tab) createUserWithPreset() {
 
 	b.press("All users")
 	b.see("1 user of nodes and services, with 4 ACLs")
-	b.offers("td:first-child", trap, "admin", "billing")
+	b.offers("td:first-child", trap, "admin", "ANONYMOUS", "billing")
 	b.review("security")
 	b.fill("Filter by user or resource", "shop.carts")
 	b.see("ACLs of matching resources")

@@ -40,7 +40,7 @@ export function show(c) {
 }
 
 /**
- * Returns all principals that have a password, an ACL or a quota.
+ * Returns the super users, and all principals that have a password, an ACL or a quota.
  * @param {Access} a
  */
 function principals(a) {
@@ -53,6 +53,7 @@ function principals(a) {
     return p;
   };
   for (const user of a.users) entry('User:' + user.name).mechanisms = user.mechanisms ?? [];
+  for (const principal of a.superUsers) entry(principal);
   for (const acl of a.rules) entry(acl.principal).acls.push(acl);
   for (const quota of a.quotas) if (quota.of.user) entry('User:' + quota.of.user);
   return [...all.values()].sort((p, q) => p.principal.localeCompare(q.principal));
