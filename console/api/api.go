@@ -392,6 +392,8 @@ func (a *API) proxy(below, of string, to func(*Cluster) http.Handler, none strin
 			reply(w, nil, httpError{http.StatusNotImplemented, none})
 		case a.ReadOnly && changes:
 			reply(w, nil, errReadOnly)
+		case below == "/balancer/" && !changes && req.cluster.Signed && req.cluster.Watch.Picture().NoQuorum:
+			reply(w, nil, noQuorum("the balance")) // the balancer would wait for the brokers to check the caller
 		default:
 			prefix := "/api/clusters/" + r.PathValue("cluster") + strings.TrimSuffix(below, "/")
 			did, what, err := describeProxied(r, below, of)

@@ -104,6 +104,7 @@ func explain(err error, user string, needs []denial.Permission) string {
 	raw, reason := connectionFailure(cause)
 	if raw != nil {
 		text = strings.Replace(text, raw.Error(), reason, 1)
+		text = strings.Replace(text, "unable to dial: ", "", 1)
 		text += "; " + connectionRemedy(cause)
 	}
 	return redact.URLs(text)
@@ -189,6 +190,10 @@ func connectionFailure(err error) (raw error, reason string) {
 		return op, fmt.Sprintf("the connection to %s failed (%v)", op.Addr, admin.Cause(op))
 	case isNetwork:
 		return op, fmt.Sprintf("the connection failed (%v)", admin.Cause(op))
+	}
+	slow, ok := errors.AsType[net.Error](err)
+	if ok && slow.Timeout() {
+		return slow, "the request timed out"
 	}
 	timeouts := []error{context.DeadlineExceeded, admin.ErrTimeout, kgo.ErrRecordTimeout, kgo.ErrRecordRetries}
 	for _, timeout := range timeouts {

@@ -20,6 +20,12 @@ import (
 	"github.com/moldau/moldau/internal/security/denial"
 )
 
+// slowResponse is like the unexported error of http.Transport.
+type slowResponse struct{ net.Error }
+
+func (slowResponse) Error() string { return "net/http: timeout awaiting response headers" }
+func (slowResponse) Timeout() bool { return true }
+
 func TestErrorsHaveCauseAndRemedy(t *testing.T) {
 	broker := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9}
 	refused := &net.OpError{Op: "dial", Net: "tcp", Addr: broker, Err: syscall.ECONNREFUSED}
@@ -33,9 +39,11 @@ func TestErrorsHaveCauseAndRemedy(t *testing.T) {
 		want string
 	}{
 		{shards(refused), "broker 2: the connection to 127.0.0.1:9 failed (connection refused); check the Brokers"},
+		{shards(fmt.Errorf("unable to dial: %w", refused)), "broker 2: the connection to 127.0.0.1:9 failed"},
 		{shards(kerr.NotLeaderForPartition), "(NOT_LEADER_FOR_PARTITION); try again"},
 		{fmt.Errorf("read: %w", io.EOF), "read: the connection was closed before the response was complete; check"},
 		{shards(errors.New("the broker connection has died and")), "broker 2: the broker closed the connection; check"},
+		{slowResponse{}, "the request timed out; check"},
 		{context.DeadlineExceeded, "the request timed out; check"},
 		{&url.Error{Op: "Get", URL: "http://registry", Err: refused}, "refused); check on the Services page"},
 		{kerr.TopicAuthorizationFailed, "moldau acl add --allow ann --operation write --topic orders"},

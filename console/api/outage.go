@@ -51,8 +51,12 @@ func (r *request) optional() (*request, context.CancelFunc) {
 // requireQuorum fails at once instead of a request that the brokers would forward to a missing controller.
 func (r *request) requireQuorum(what string) error {
 	if r.cluster.Watch.Picture().NoQuorum {
-		const cause = " is unknown, because the cluster has no active controller: start a majority of the controllers"
-		return httpError{http.StatusServiceUnavailable, what + cause}
+		return noQuorum(what)
 	}
 	return nil
+}
+
+func noQuorum(what string) error {
+	const cause = " is unknown, because the cluster has no active controller: start a majority of the controllers"
+	return httpError{http.StatusServiceUnavailable, what + cause}
 }

@@ -251,6 +251,7 @@ func TestEveryPageDuringOutages(t *testing.T) {
 		"schemas": "Schema Registry", "connectors": "Connectors", "sql": "SQL",
 	})
 	b.visitAll("two-down", twoDown, "Brokers 2 ("+addresses[1]+")")
+	s.api.Expect("admin GET /balancer/moldau/status", "503", "no active controller")
 	b.visit("nodes")
 	b.until("two red brokers", `document.querySelectorAll('[aria-label=Brokers] .dot.bad').length === 2`)
 	s.checkRestrictedUser()
