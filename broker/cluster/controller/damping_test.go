@@ -110,3 +110,11 @@ func TestNeededSlowBrokerGetsNoLeadershipsBack(t *testing.T) {
 	f.run(5*time.Second, reports{1: fast, 2: fast})
 	f.wantPartition(1, 1, 2)
 }
+
+func TestOneFaultWithSeveralSymptomsIsNotDamped(t *testing.T) {
+	f := fixtureWithFifth(t, metaimage.LevelNewest)
+	unreachable := reports{1: sees(nil, 5), 2: sees(nil, 5), 3: fast, 5: fast}
+	f.run(2*time.Second, unreachable)
+	f.interruptFifth(5 * time.Second)
+	f.wantDemotion(peerhealth.NotSlow)
+}

@@ -27,6 +27,9 @@ func (x *decisionBuilder) reviewDemotions(t Times) {
 		if s == nil {
 			continue
 		}
+		if x.whole(s) {
+			s.record.Whole()
+		}
 		lasted := x.measure(t, b, s)
 		switch {
 		case len(x.records) > 0: // the next check counts that demotion
@@ -58,6 +61,11 @@ func (x *decisionBuilder) reviewDemoted(t Times, b *metaimage.Broker, s *session
 	case s.slow != peerhealth.NotSlow && lasted >= demoteAfter && peerhealth.Cause(b.Demotion) == peerhealth.Unstable:
 		x.setDemotion(b, s.slow)
 	}
+}
+
+// whole reports whether a broker is in service, and no report speaks against it.
+func (x *decisionBuilder) whole(s *session) bool {
+	return x.live(s.id) && !s.report.Stranded && len(x.m.avoidance.links.Peers(s.id)) == 0
 }
 
 // slow reports whether a broker would be demoted if the cluster did not need it.

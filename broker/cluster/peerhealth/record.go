@@ -29,19 +29,27 @@ const (
 type Record struct {
 	penaltyEnd   clock.Mono
 	failedAt     clock.Mono // the end of the last failure, or 0
+	failing      bool       // the broker has not been whole since
 	relapses     int
 	relapseUntil clock.Mono
 }
 
-// Failed records a failure that ends or is noticed now.
+// Failed records a failure that ends or is noticed now. Further symptoms of the same failure add no penalty.
 func (r *Record) Failed(now clock.Mono, lasted time.Duration) {
+	r.failedAt = now
+	if r.failing {
+		return
+	}
+	r.failing = true
 	penalty := shortPenalty
 	if lasted >= longFailure {
 		penalty = longPenalty
 	}
 	r.penaltyEnd = now.Add(min(r.Penalty(now)+penalty, penaltyMax))
-	r.failedAt = now
 }
+
+// Whole records that the broker is in service, and has no broken link.
+func (r *Record) Whole() { r.failing = false }
 
 // Penalty returns the weight of the recent failures.
 func (r *Record) Penalty(now clock.Mono) time.Duration { return max(r.penaltyEnd.Sub(now), 0) }
