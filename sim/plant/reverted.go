@@ -81,7 +81,9 @@ func reverted() []Plant {
 		{
 			Name: "pause-revives-dead-session", Scenario: "controller-decisions",
 			About: "after a pause, the controller takes a killed broker for alive and rejects its new registration",
-			Edits: []Edit{{"broker/cluster/controller/broker_register.go", "Machine.heartbeating", "!s.connBroke && t.Mono < s.lastContact.Add(m.cfg.SessionTimeout)", "!s.disconnected && t.Mono < s.deadline(&m.cfg)"}},
+			Edits: []Edit{{"broker/cluster/controller/broker_register.go", "Machine.heartbeating",
+				"!s.connBroke && t.Mono < s.lastContact.Add(m.cfg.SessionTimeout+s.extension)",
+				"!s.disconnected && t.Mono < s.deadline(&m.cfg)"}},
 		},
 		{
 			Name: "corrupt-replica-preferred", Scenario: "controller-decisions",
