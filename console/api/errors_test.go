@@ -21,10 +21,11 @@ import (
 )
 
 // slowResponse is like the unexported error of http.Transport.
-type slowResponse struct{ net.Error }
+type slowResponse struct{}
 
-func (slowResponse) Error() string { return "net/http: timeout awaiting response headers" }
-func (slowResponse) Timeout() bool { return true }
+func (slowResponse) Error() string   { return "net/http: timeout awaiting response headers" }
+func (slowResponse) Timeout() bool   { return true }
+func (slowResponse) Temporary() bool { return true }
 
 func TestErrorsHaveCauseAndRemedy(t *testing.T) {
 	broker := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9}

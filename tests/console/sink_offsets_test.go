@@ -56,7 +56,7 @@ func TestSinkOffsets(t *testing.T) {
 		window.fetch = (url, options) => (url.endsWith('/offsets') ? late.then(failure) : real(url, options));
 		return true;
 	})(fetch)`)
-	b.press("orders")
+	b.until("open the connector", `(document.querySelector('#main td a').click(), true)`)
 	b.see("connector.class")
 	evaluate[bool](b, "(failOffsets(), true)")
 	b.see("The offsets are unknown")

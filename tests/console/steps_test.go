@@ -83,7 +83,7 @@ func (b *tab) manageAccess() {
 	b.press("Delete user")
 	b.fill("Type", "petr")
 	b.press("Delete user")
-	b.offers("[aria-label=Users] td:first-child", "jana") // she has a quota
+	b.offers("[aria-label=Users] td:first-child", "ANONYMOUS", "jana") // a super user, and one with a quota
 }
 
 // browseTransactions reads a compacted topic with a committed, an aborted and an open transaction.
