@@ -81,6 +81,23 @@ func (r *request) configValues(of admin.ConfigResource) (map[string]string, erro
 	return values, admin.FirstFailure(err)
 }
 
+// namedValues returns the values of some properties. Brokers list some of them only on request, unless they are set.
+func (r *request) namedValues(of admin.ConfigResource, names []string) (state, error) {
+	values, err := r.configValues(of)
+	maps.DeleteFunc(values, func(name, _ string) bool { return !slices.Contains(names, name) })
+	if err != nil || len(values) == len(names) {
+		return values, err
+	}
+	named, err := describeConfigs(r, of.Type, of.Name, kmsg.ConfigSourceUnknown, names...)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range named.Settings {
+		values[s.Name] = s.Value
+	}
+	return values, nil
+}
+
 func textOr(text *string) string {
 	if text == nil {
 		return ""
@@ -147,12 +164,7 @@ func changeSettings(r *request, of admin.ConfigResource) (result any, err error)
 		return nil, badRequest(err.Error())
 	}
 	err = params.Seen.checkWith(r, "the configuration", func(r *request) (state, error) {
-		current, err := r.configValues(of)
-		maps.DeleteFunc(current, func(name, _ string) bool {
-			_, isSeen := params.Seen[name]
-			return !isSeen
-		})
-		return current, err
+		return r.namedValues(of, slices.Sorted(maps.Keys(params.Seen)))
 	})
 	if err != nil {
 		return nil, err
