@@ -46,7 +46,7 @@ func TestFeaturePages(t *testing.T) {
 	b.see("shop.tiered")
 	b.review("broker")
 	b.visit("nodes", "<b>7</b>")
-	b.see("No broker with this ID")
+	b.see("The cluster has no broker with this ID")
 
 	b.useBackups(l, store)
 
@@ -135,7 +135,8 @@ func (b *tab) useBackups(l *ledger, store string) {
 	commands, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll('.command')].map((e) => e.textContent)`))
 	l.must(err)
 	l.cli(strings.TrimPrefix(commands[0], "moldau"))
-	flags := strings.TrimPrefix(commands[1], "moldau start --config server.properties") // node.Start configures it
+	flags := strings.TrimPrefix(commands[1], "moldau start --config server.properties")
+	flags = "--allow-open" + flags // the test's node has no authorizer
 	words, err := exec.Command("sh", "-c", `printf '%s\n' `+strings.TrimSuffix(flags, "--data restored")).Output()
 	l.must(err)
 	restored := newLedger(l.T, node.Start(l, node.Options{Flags: strings.Split(strings.TrimSpace(string(words)), "\n")}).Kafka, "")

@@ -68,17 +68,28 @@ func TestWriteWithSchema(t *testing.T) {
 	b.checkNoErrors()
 }
 
-// last returns the newest record of a topic's first partition.
+// last returns the newest record of a topic's first partition. After an import, a transaction marker follows it.
 func last(t *testing.T, brokers, topic string) *kgo.Record {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtEnd().Relative(-1)}}))
+	fromEnd := map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtEnd().Relative(-2)}}
+	client, err := kgo.NewClient(kgo.SeedBrokers(brokers), kgo.ConsumePartitions(fromEnd), kgo.KeepControlRecords())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	fetches := client.PollRecords(t.Context(), 1)
-	if err := fetches.Err(); err != nil {
-		t.Fatal(err)
+	var newest *kgo.Record
+	for {
+		fetches := client.PollFetches(t.Context())
+		if err := fetches.Err(); err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range fetches.Records() {
+			if !r.Attrs.IsControl() {
+				newest = r
+			}
+			if r.Offset+1 == fetches[0].Topics[0].Partitions[0].HighWatermark {
+				return newest
+			}
+		}
 	}
-	return fetches.Records()[0]
 }

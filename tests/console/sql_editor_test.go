@@ -50,7 +50,8 @@ func TestSQLEditor(t *testing.T) {
 	b.screenshot("sql-windows")
 	for _, text := range []string{"DEFINE pin = 'opensesame';", "CREATE SINK CONNECTOR c WITH ('pin'='opensesame');", "CREATE SINK CONECTOR c WITH ('pin'='opensesame');", "SET 'ssl.key.password'='opensesame';"} {
 		b.runSQL(text)
-		b.until("the end of the script", `/Done|Failed/.test(document.querySelector('.sql [role=status]').textContent)`)
+		b.until("the end of the script",
+			`/Done|Failed|Not applied/.test(document.querySelector('.sql [role=status]').textContent)`)
 	}
 	b.until("no violation and no stored secret", `!violations.length && !JSON.stringify([localStorage, sessionStorage, location.href]).includes('opensesame')`)
 	b.visit("sql")

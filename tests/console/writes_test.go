@@ -103,7 +103,7 @@ func TestWrites(t *testing.T) {
 
 // setting returns the case of a configuration table.
 func (o colleague) setting(c writeCase, prepare func(string), page, path, property string) writeCase {
-	c.submit, c.conflict = "Save", "70000"
+	c.submit, c.conflict = "Save", "55000"
 	c.applied = o.finds(path, `"name":"`+property+`","value":"50000"`)
 	set := func(value string) func(string) {
 		return func(name string) {
@@ -112,7 +112,7 @@ func (o colleague) setting(c writeCase, prepare func(string), page, path, proper
 			wait.Contains(o.b.t, waitTimeout, "true", func() string { return fmt.Sprint(isSet(name)) })
 		}
 	}
-	c.interfere = set("70000")
+	c.interfere = set("55000")
 	c.open = func(b *tab, name string) {
 		prepare(name)
 		set("60000")(name)
