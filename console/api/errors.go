@@ -101,7 +101,7 @@ func explain(err error, user string, needs []denial.Permission) string {
 	if ok {
 		return redact.URLs(explainCode(text, code, user, needs))
 	}
-	raw, reason := connectionFailure(cause)
+	reason, raw := connectionFailure(cause)
 	if raw != nil {
 		text = strings.Replace(text, raw.Error(), reason, 1)
 		text = strings.Replace(text, "unable to dial: ", "", 1)
@@ -169,49 +169,49 @@ func codeRemedy(code *kerr.Error, isGeneric bool) string {
 	return ""
 }
 
-// connectionFailure returns the part of err that a library has worded, and a replacement for its text. It returns
+// connectionFailure returns a replacement for the part of err that a library has worded, and that part. The part is
 // nil if no connection has failed.
-func connectionFailure(err error) (raw error, reason string) {
+func connectionFailure(err error) (reason string, raw error) {
 	request, isHTTP := errors.AsType[*url.Error](err)
 	op, isNetwork := errors.AsType[*net.OpError](err)
 	closed, isClosed := errors.AsType[*kgo.ErrFirstReadEOF](err)
 	switch {
 	case errors.As(err, new(admin.ExplainedError)):
-		return nil, ""
+		return "", nil
 	case isHTTP:
-		_, reason = connectionFailure(request.Err)
+		reason, _ = connectionFailure(request.Err)
 		if reason == "" {
 			reason = request.Err.Error()
 		}
-		return request, reason
+		return reason, request
 	case isClosed:
-		return closed, admin.Cause(closed).Error()
+		return admin.Cause(closed).Error(), closed
 	case isNetwork && op.Addr != nil:
-		return op, fmt.Sprintf("the connection to %s failed (%v)", op.Addr, admin.Cause(op))
+		return fmt.Sprintf("the connection to %s failed (%v)", op.Addr, admin.Cause(op)), op
 	case isNetwork:
-		return op, fmt.Sprintf("the connection failed (%v)", admin.Cause(op))
+		return fmt.Sprintf("the connection failed (%v)", admin.Cause(op)), op
 	}
 	slow, ok := errors.AsType[net.Error](err)
 	if ok && slow.Timeout() {
-		return slow, "the request timed out"
+		return "the request timed out", slow
 	}
 	timeouts := []error{context.DeadlineExceeded, admin.ErrTimeout, kgo.ErrRecordTimeout, kgo.ErrRecordRetries}
 	for _, timeout := range timeouts {
 		if errors.Is(err, timeout) {
-			return timeout, "the request timed out"
+			return "the request timed out", timeout
 		}
 	}
 	for _, end := range []error{io.ErrUnexpectedEOF, io.EOF, context.Canceled, kgo.ErrClientClosed} {
 		if errors.Is(err, end) {
-			return end, "the connection was closed before the response was complete"
+			return "the connection was closed before the response was complete", end
 		}
 	}
 	for cause := err; cause != nil; cause = errors.Unwrap(cause) {
 		if strings.HasPrefix(cause.Error(), "the broker connection has died") { // the library exports no value
-			return cause, "the broker closed the connection"
+			return "the broker closed the connection", cause
 		}
 	}
-	return nil, ""
+	return "", nil
 }
 
 func connectionRemedy(err error) string {

@@ -84,12 +84,11 @@ func (d *delivery) repeat() bool {
 	return true
 }
 
-// turn tells which of the session's lists contain a partition, so that no list contains it twice.
+// turn tells which of the session's lists contain a partition, so that no list contains it twice. A partition
+// with the zero value waits for a request or for a change in its shard.
 type turn uint8
 
 const (
-	// turnIdle is a partition that waits for a request or for a change in its shard.
-	turnIdle turn = 0
 	// turnQueued is a partition in Follower.dirty, which the next shard query includes.
 	turnQueued turn = 1
 	// turnHeld is a partition in Follower.held, which waits for the replication throttle.
