@@ -88,7 +88,8 @@ func proxyTo(s *sibling.Service) http.Handler {
 				r.Out.Header.Del(name) // the console is the client here, not the browser
 			}
 		},
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
+			err = api.OrOutage(r.Context(), err)
 			service.Refuse(w, http.StatusBadGateway, http.StatusBadGateway, api.Unreachable(s, err))
 		},
 	}

@@ -70,6 +70,7 @@ func (a *API) activities(r *request) (any, error) {
 	if auditErr == nil {
 		return map[string]any{"audit": page}, nil
 	}
+	auditErr = OrOutage(r.Context(), auditErr)
 	all := r.client == r.cluster.Client || r.seesCluster()
 	me := callerName(r.Context())
 	a.activity.mu.Lock()

@@ -296,7 +296,10 @@ func (a *API) read(path string, f func(*request) (any, error)) {
 		req, err := a.request(r)
 		var result any
 		if err == nil {
-			result, err = f(req)
+			limited, cancel := req.limited("the cluster")
+			defer cancel()
+			result, err = f(limited)
+			err = OrOutage(limited.Context(), err)
 		}
 		reply(w, result, req.explain(err))
 	})
@@ -400,6 +403,11 @@ func (a *API) proxy(below, of string, to func(*Cluster) http.Handler, none strin
 			if err != nil {
 				reply(w, nil, err)
 				return
+			}
+			if !changes {
+				limited, cancel := req.limited("the service")
+				defer cancel()
+				r = limited.Request
 			}
 			result := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
 			http.StripPrefix(prefix, to(req.cluster)).ServeHTTP(result, r)

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -59,6 +58,8 @@ type auditPage struct {
 	Lines []auditLine `json:"lines"`
 	// Older is the parameter before of the next page: an offset for each partition. It is empty on the last page.
 	Older string `json:"older,omitempty"`
+	// Unread lists the partitions whose lines are missing, because they have no leader that responds.
+	Unread []int `json:"unread,omitempty"`
 }
 
 var errNoAuditTopic = errors.New("the cluster does not collect its audit log in a topic: " +
@@ -113,6 +114,9 @@ func (r *request) readAudit() (*auditPage, error) {
 		if scan.oldest < horizon { // one partition always advances, even if its times are out of order
 			scan.endAt(horizon)
 		}
+		if ends[partition] < 0 {
+			page.Unread = append(page.Unread, partition)
+		}
 		page.Lines = append(page.Lines, scan.lines...)
 		cursor = append(cursor, strconv.FormatInt(scan.from, 10))
 		hasOlder = hasOlder || scan.from > starts[partition]
@@ -124,7 +128,8 @@ func (r *request) readAudit() (*auditPage, error) {
 	return page, nil
 }
 
-// auditRange returns the offsets that a page may read, by partition, if the caller may read the topic.
+// auditRange returns the offsets that a page may read, by partition, if the caller may read the topic. The end of
+// a partition is negative if this page or a newer one has found it unavailable.
 func (r *request) auditRange(topic string) (ends, starts []int64, err error) {
 	if r.cluster.Signed {
 		may, err := service.CallerOf(r.Context()).May(r.Context(), kmsg.ACLOperationRead, topic)
@@ -136,19 +141,20 @@ func (r *request) auditRange(topic string) (ends, starts []int64, err error) {
 	if len(r.masksOf(topic)) > 0 {
 		return nil, nil, httpError{http.StatusForbidden, "its topic has masked fields (moldau.console.masks)"}
 	}
-	first, startErr := r.reader.ListStartOffsets(r.Context(), topic)
-	last, endErr := r.reader.ListEndOffsets(r.Context(), topic)
-	err = cmp.Or(startErr, endErr, first.Error(), last.Error())
+	reader := records.Reader{Client: r.client, Topic: topic, Partial: true}
+	ranges, err := reader.Bounds(r.Context(), -1, 0, 0, -1)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, nil, fmt.Errorf("topic %s does not exist yet: the brokers' logs have the cause", topic)
 	}
 	if err != nil {
+		return nil, nil, err
+	}
+	for _, part := range ranges {
+		ends, starts = append(ends, part.To), append(starts, part.From)
+	}
+	if !slices.ContainsFunc(ends, func(end int64) bool { return end >= 0 }) {
 		return nil, nil, fmt.Errorf("topic %s has no leader that responds", topic)
 	}
-	ends, starts = make([]int64, len(last[topic])), make([]int64, len(last[topic]))
-	last.Each(func(o kadm.ListedOffset) {
-		ends[o.Partition], starts[o.Partition] = o.Offset, first[topic][o.Partition].Offset
-	})
 	before := strings.FieldsFunc(r.URL.Query().Get("before"), func(c rune) bool { return c == ',' })
 	for i, text := range before[:min(len(before), len(ends))] {
 		offset, err := strconv.ParseInt(text, 10, 64)

@@ -228,6 +228,9 @@ func (u unreachable) Unwrap() error { return u.error }
 
 // Unreachable returns the message for a request to a service that got no response.
 func Unreachable(name fmt.Stringer, err error) string {
+	if errors.As(err, new(outageError)) {
+		return err.Error()
+	}
 	return errorText(unreachable{fmt.Errorf("cannot reach %s: %w", name, err)})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/client/admin"
+	"github.com/moldau/moldau/internal/client/job"
 	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
@@ -64,10 +65,14 @@ func groupsOfType(r *request, only string) (any, error) {
 		return nil, err
 	}
 	q := r.URL.Query()
-	want, rows := strings.ToLower(q.Get("q")), []groupRow{}
+	want, rows, hidden := strings.ToLower(q.Get("q")), []groupRow{}, 0
 	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
 		g := p.Groups[name]
 		if !strings.Contains(strings.ToLower(name), want) || only != "" && g.Type != only {
+			continue
+		}
+		if job.IsGroup(name) && q.Get("internal") == "" {
+			hidden++
 			continue
 		}
 		rows = append(rows, groupRow{
@@ -91,7 +96,9 @@ func groupsOfType(r *request, only string) (any, error) {
 	for i := range rows {
 		rows[i].Line, _ = r.lagHistory(p.Groups[rows[i].Name], p.At-hourMs)
 	}
-	return map[string]any{"at": p.At, "groups": rows, "total": total, "counting": p.Counting, "stale": p.Stale}, nil
+	return map[string]any{
+		"at": p.At, "groups": rows, "total": total, "hidden": hidden, "counting": p.Counting, "stale": p.Stale,
+	}, nil
 }
 
 func (r *request) group() (*watch.Group, *watch.Picture, error) {

@@ -83,7 +83,7 @@ func listJobs(r *request) (any, error) {
 		}
 	}
 	slices.SortStableFunc(jobs, func(a, b jobView) int { return cmp.Compare(b.Started, a.Started) })
-	return map[string]any{"jobs": jobs, "omitted": omitted, "problem": errorText(problem)}, nil
+	return map[string]any{"jobs": jobs, "omitted": omitted, "problem": errorText(OrOutage(r.Context(), problem))}, nil
 }
 
 // stopJob stops a job after its current step, in whichever console it runs.

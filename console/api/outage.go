@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -11,8 +13,12 @@ import (
 	"github.com/moldau/moldau/internal/base/timeout"
 )
 
-// degradedTimeout limits a request for optional details while nodes are down.
-const degradedTimeout = time.Second
+const (
+	// degradedTimeout limits a request for optional details while nodes are down.
+	degradedTimeout = time.Second
+	// outageTimeout limits each read of a page while a part of the cluster is unavailable.
+	outageTimeout = 4 * time.Second
+)
 
 // outage returns the text that each page shows while nodes are down. It needs no permission, because brokers list
 // their addresses for each client.
@@ -35,6 +41,39 @@ func outageText(p *watch.Picture) string {
 		sentences = append(sentences, "The cluster has no active controller, so it accepts no administrative changes.")
 	}
 	return strings.Join(sentences, " ")
+}
+
+// outageError ends a read that has waited for outageTimeout.
+type outageError struct{ httpError }
+
+func (e outageError) Unwrap() error { return e.httpError }
+
+// limited returns a copy of a read that ends after outageTimeout if a part of the cluster is unavailable, or as soon as
+// that is the case afterwards. On an available cluster, a read may take as long as it needs.
+func (r *request) limited(what string) (*request, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	go func() {
+		for wait := outageTimeout; r.api.Clock.Sleep(wait, ctx.Done()); wait = degradedTimeout {
+			p := r.cluster.Watch.Picture()
+			if p.Unavailable() {
+				text := what + " has not responded. " + cmp.Or(outageText(p), "A part of the cluster is unavailable.")
+				text += " Start the nodes that are down, or run 'moldau doctor'."
+				cancel(outageError{httpError{http.StatusServiceUnavailable, text}})
+			}
+		}
+	}()
+	own := *r
+	own.Request = r.WithContext(ctx)
+	return &own, func() { cancel(nil) }
+}
+
+// OrOutage returns the error of a request, or the outage that has ended its context.
+func OrOutage(ctx context.Context, err error) error {
+	outage, ok := errors.AsType[outageError](context.Cause(ctx))
+	if ok && err != nil {
+		return outage
+	}
+	return err
 }
 
 // optional returns a copy of the request for details without which a page is still useful.

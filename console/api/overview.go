@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/client/health"
+	"github.com/moldau/moldau/internal/client/job"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/service"
 )
@@ -95,6 +96,7 @@ func overview(r *request) (any, error) {
 			internal++
 		}
 	}
+	groups := slices.DeleteFunc(slices.Collect(maps.Keys(seen.Groups)), job.IsGroup) //det:ok only counted
 	var left *float64
 	for _, n := range seen.Nodes {
 		days := float64(n.FullInMs) / (24 * hourMs)
@@ -118,7 +120,8 @@ func overview(r *request) (any, error) {
 	}
 	return map[string]any{
 		"at": p.At, "clusterId": p.ClusterID, "controller": p.Controller, "verdict": verdict(seen, facts), "backup": backup, "nodes": seen.Nodes,
-		"topics": len(seen.Topics) - internal, "internal": internal, "groups": len(seen.Groups), "records": records, "bytes": bytes,
+		"topics": len(seen.Topics) - internal, "internal": internal, "groups": len(groups),
+		"records": records, "bytes": bytes,
 		"written": written, "daysLeft": left, "counting": p.Counting, "stale": p.Stale,
 	}, nil
 }

@@ -31,6 +31,8 @@ func permissions(r *request) (any, error) {
 	if !r.cluster.Signed {
 		return list, nil
 	}
+	r, cancelOptional := r.optional() // each page waits for this response
+	defer cancelOptional()
 	ctx, cancel := timeout.Context(r.Context(), r.api.Clock, checkTimeout)
 	defer cancel()
 	type resource struct {
@@ -54,6 +56,9 @@ func permissions(r *request) (any, error) {
 	}
 	for _, one := range resources {
 		denied, err := deniedOperations(ctx, one.on, one.name)
+		if one.on == acl.Group && err != nil {
+			continue // its coordinator can be down, and the other permissions are known
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -88,11 +88,15 @@ func (a *API) runSQL(r *request, out *lines) error {
 	var script struct {
 		Text       string            `json:"ksql"`
 		Properties map[string]string `json:"properties"`
+		Variables  map[string]string `json:"variables"`
 	}
 	if err := body(r, &script); err != nil {
 		return err
 	}
-	request, _ := json.Marshal(map[string]any{"ksql": script.Text, "properties": script.Properties, "readOnly": a.ReadOnly, "masked": r.maskedTopics(), "warnings": true}) // strings have a JSON form
+	request, _ := json.Marshal(map[string]any{ // strings have a JSON form
+		"ksql": script.Text, "properties": script.Properties, "variables": script.Variables,
+		"readOnly": a.ReadOnly, "masked": r.maskedTopics(), "warnings": true,
+	})
 	events, err := r.callSQL(http.MethodPost, "/moldau/script", request)
 	if err != nil {
 		return err
@@ -134,6 +138,7 @@ type sqlEvent struct {
 	Table   json.RawMessage `json:"table,omitempty"`
 	Row     []*sqlCell      `json:"row,omitempty"`
 	Deleted []*sqlCell      `json:"deleted,omitempty"`
+	Session json.RawMessage `json:"session,omitempty"`
 	Failure json.RawMessage `json:"failure,omitempty"`
 	Done    bool            `json:"done,omitempty"`
 }

@@ -29,6 +29,8 @@ func featuresOfTopic(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	r, cancel := r.optional()
+	defer cancel()
 	configs, configErr := r.configValues(admin.TopicResource(t.Name))
 	f := topicFeatures{Tiered: configs["remote.storage.enable"] == "true", LeaderRacks: zones.ParseRacks(configs[zones.LeaderRacksProperty])}
 	f.StorePath = zones.IsStore(configs[zones.PathProperty])

@@ -8,8 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/moldau/moldau/internal/client/admin"
 )
 
 // errNoCoordinator is the error of a group that no broker has listed during an outage.
@@ -22,6 +20,20 @@ func (p *Picture) Down() []Node {
 
 // Degraded reports whether requests may fail or hang because nodes are down.
 func (p *Picture) Degraded() bool { return p.Stale || p.NoQuorum || len(p.Down()) > 0 }
+
+// Unavailable reports whether some requests can have no response until nodes return. With a quorum and a leader for
+// each partition, the other brokers take the place of those that are down.
+func (p *Picture) Unavailable() bool {
+	if p.Stale || p.NoQuorum {
+		return true
+	}
+	for _, t := range p.Topics { //det:ok a disjunction
+		if t.Offline > 0 {
+			return true
+		}
+	}
+	return 2*len(p.Down()) > len(p.Nodes) // the probes know that before the next poll does
+}
 
 // readMetadata repeats the request for each broker that is down, because kadm tries only four of them.
 func (w *Watcher) readMetadata(ctx context.Context) (kadm.Metadata, error) {
@@ -75,21 +87,6 @@ func (w *Watcher) readRegistered(ctx context.Context) ([]kmsg.DescribeClusterRes
 func hasReplicas(meta *kadm.Metadata, broker int32) (found bool) {
 	meta.Topics.EachPartition(func(p kadm.PartitionDetail) { found = found || slices.Contains(p.Replicas, broker) })
 	return found
-}
-
-// readQuorum sets the active controller in meta, or -1 if it is unknown. A Metadata response names an
-// arbitrary broker instead. readQuorum reports whether the quorum has lost its leader.
-func (w *Watcher) readQuorum(ctx context.Context, meta *kadm.Metadata) (lost bool) {
-	meta.Controller = -1
-	if w.raw == nil {
-		return false
-	}
-	quorum, err := admin.NewClient(w.raw, adminTimeout).DescribeQuorumAt(ctx, w.raw)
-	if err == nil {
-		meta.Controller, w.hadQuorum = quorum.LeaderID, true
-	}
-	// A cluster that runs on ZooKeeper, or does not support the request, fails in the same way.
-	return errors.Is(err, admin.ErrNoQuorum) && (w.hadQuorum || len(w.downBrokers()) > 0)
 }
 
 func (w *Watcher) downBrokers() map[int32]bool {

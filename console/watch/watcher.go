@@ -54,9 +54,9 @@ type Watcher struct {
 	blocked  map[topicPartition]blockage // nil before the first poll
 	forecast forecast
 
-	probes    *Probes // may be nil
-	members   []Node  // the registered brokers
-	hadQuorum bool
+	probes  *Probes // may be nil
+	members []Node  // the registered brokers
+	quorum  quorumWatch
 
 	mu       sync.Mutex
 	snapshot *Picture

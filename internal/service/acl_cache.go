@@ -107,7 +107,7 @@ func (b *aclCache) fetch(ctx context.Context) (list []acl.Rule, disabled bool, e
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	resp, err := req.RequestWith(ctx, client)
+	resp, err := askAnyBroker(ctx, b.host.Clock, client, req)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -117,7 +117,7 @@ func (b *aclCache) fetch(ctx context.Context) (list []acl.Rule, disabled bool, e
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return nil, false, errors.New("cannot read the cluster's ACLs: this service's user needs the Describe permission on the cluster")
 	case err != nil:
-		return nil, false, fmt.Errorf("read the cluster's ACLs: %w", err)
+		return nil, false, permissionsUnknown{err}
 	}
 	for _, on := range resp.Resources {
 		for _, r := range on.ACLs {

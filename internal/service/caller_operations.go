@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -76,7 +75,7 @@ func (c *Caller) operationsOn(ctx context.Context, topics []string) (map[string]
 	for some := range slices.Chunk(missing, topicsPerQueryMax) {
 		fetched, err := c.fetchOperations(ctx, some)
 		if err != nil {
-			return nil, fmt.Errorf("query the cluster for authorized operations: %w", err)
+			return nil, permissionsUnknown{err}
 		}
 		maps.Copy(granted, fetched)
 		c.mu.Lock()
@@ -97,7 +96,7 @@ func (c *Caller) fetchOperations(ctx context.Context, topics []string) (map[stri
 		t.Topic = kmsg.StringPtr(topic)
 		req.Topics = append(req.Topics, t)
 	}
-	resp, err := req.RequestWith(ctx, c.Client)
+	resp, err := askAnyBroker(ctx, c.clock, c.Client, req)
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -42,12 +41,12 @@ func (c *Caller) Operations(ctx context.Context, on acl.ResourceType, name strin
 func (c *Caller) clusterOperations(ctx context.Context) (int32, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeClusterAuthorizedOperations = true
-	resp, err := req.RequestWith(ctx, c.Client)
+	resp, err := askAnyBroker(ctx, c.clock, c.Client, req)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("query the cluster for authorized operations: %w", err)
+		return 0, permissionsUnknown{err}
 	}
 	return resp.ClusterAuthorizedOperations, nil
 }

@@ -243,7 +243,7 @@ func (c *callers) authenticate(caller *Caller, creds credentials) {
 		return
 	}
 	caller.Client = client
-	if err := client.Ping(c.host.Life); err != nil {
+	if err := c.host.ping(c.host.Life, client); err != nil {
 		caller.err = err
 		if caller.valid.Err() != nil || errors.Is(err, kerr.SaslAuthenticationFailed) || strings.Contains(strings.ToLower(err.Error()), "sasl") {
 			c.host.Logger.Info("the cluster rejected a caller's credentials", "error", err) // an unverified name may be a mistyped password

@@ -99,13 +99,13 @@ func (c *Caller) MayDescribeCluster(ctx context.Context) (bool, error) {
 	req := kmsg.NewPtrDescribeACLsRequest() // requires that permission, and the filter keeps the response small
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeCluster, kmsg.ACLResourcePatternTypeLiteral
 	req.Operation, req.PermissionType = kmsg.ACLOperationDescribe, kmsg.ACLPermissionTypeDeny
-	resp, err := req.RequestWith(ctx, c.Client)
+	resp, err := askAnyBroker(ctx, c.clock, c.Client, req)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	may := err == nil || errors.Is(err, kerr.SecurityDisabled)
 	if !may && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return false, err
+		return false, permissionsUnknown{err}
 	}
 	c.describesCluster.Store(&may)
 	return may, nil

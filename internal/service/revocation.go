@@ -42,7 +42,8 @@ func (c *callers) recheck(caller *Caller, creds credentials, r *http.Request) {
 		return
 	}
 	defer c.host.CloseClient(client)
-	if err := client.Ping(r.Context()); err != nil && r.Context().Err() == nil {
+	// The check outlives a canceled request, because the next requests rely on it.
+	if c.host.ping(c.host.Life, client) != nil {
 		caller.checked = caller.checked.Add(callerTTL)
 	}
 }
@@ -59,15 +60,14 @@ func (h *Host) WatchCaller(ctx context.Context, caller *Caller) {
 		}
 		client, err := h.client(caller.as, []kgo.Opt{kgo.WithHooks(revoker{caller})})
 		if err == nil {
-			_ = client.Ping(ctx) // the hook handles a rejection
+			_ = h.ping(ctx, client) // the hook handles a rejection
 			h.CloseClient(client)
 		}
 	}
 }
 
 // revoker is a client hook that revokes a caller when a broker rejects its credentials. The client
-// would otherwise retry a write indefinitely. Ping can hide a rejection, because it returns only the
-// error of the last broker that it tries.
+// would otherwise retry a write indefinitely.
 type revoker struct{ caller *Caller }
 
 func (h revoker) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {

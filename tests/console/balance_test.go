@@ -1,12 +1,15 @@
 package console
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // TestBalance shows a plan without a balancer, and then executes and stops it with a balancer.
@@ -45,12 +48,33 @@ func TestBalance(t *testing.T) {
 	b.see("Broker 3 is new or nearly empty")
 	b.see("than its even share")
 	b.screenshot("balance")
+	o := colleague{b: b}
+	const status, execute = "/balancer/moldau/status", "POST /balancer/moldau/execute {}"
+	isRunning := o.finds(status, `"progress":{`)
 	b.press("Execute plan")
 	b.see("The balancer updates the plan")
 	b.press("Execute")
 	b.see("throttled to")
 	b.until("a running move", `document.querySelector('[aria-label="Running moves"] progress') !== null`)
 	b.screenshot("balance-progress")
-	b.press("Stop")
+	evaluate[bool](b, watchWrites)
+	b.doubleClick("Stop")
 	b.see("stopped")
+	b.checkWrites(writeCase{routes: []string{"POST /balancer/moldau/stop"}})
+
+	t.Run("writes", func(t *testing.T) {
+		peer.Heavy(t)
+		idle := func(string) {
+			if isRunning("") {
+				o.does("POST /balancer/moldau/stop {}")("")
+			}
+			wait.Contains(b.t, waitTimeout, "false", func() string { return fmt.Sprint(isRunning("")) })
+		}
+		b.t = t
+		b.tryWrites([]writeCase{{
+			name: "execute", routes: []string{"POST /balancer/moldau/execute"}, submit: "Execute",
+			open: o.opens(idle, "balance", "Execute plan"), applied: isRunning,
+			interfere: o.does(execute), conflict: "ongoing execution", isShared: true,
+		}})
+	})
 }

@@ -162,6 +162,7 @@ func TestBrowse(t *testing.T) {
 	b.visit("topics")
 	b.see("1 hour 30 min")
 	b.checkFormats()
+	b.checkSparklines()
 	b.checkRefreshIsStill()
 	b.checkResultsAreStill()
 	b.checkTailIsStill(l, export)
@@ -179,6 +180,17 @@ func (b *tab) checkFormats() {
 		if err != nil || got != want {
 			b.t.Errorf("%s: got %q, want %q: %v", call, got, want, err)
 		}
+	}
+}
+
+// checkSparklines checks that a young series starts where its time is on the axis of an older one.
+func (b *tab) checkSparklines() {
+	path := evaluate[string](b, `import('/charts.js').then(({ sparkline }) => {
+		const rows = [0, 50].map((t) => ({ line: [{ t, v: 1 }, { t: 100, v: 1 }] }));
+		return sparkline(rows[1].line, 'accent', rows).firstChild.getAttribute('d');
+	})`)
+	if !strings.HasPrefix(path, "M48.0 ") {
+		b.t.Errorf("the line %s does not start in the middle", path)
 	}
 }
 

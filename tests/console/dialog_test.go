@@ -52,6 +52,11 @@ func TestDialogs(t *testing.T) {
 	b.screenshot("discard")
 	b.click("Keep editing")
 	b.until("the input", `[...document.querySelectorAll('dialog[open] textarea')].some((e) => e.value === 'once')`)
+	b.pressBack()
+	b.see("Discard your input?")
+	b.click("Keep editing")
+	b.until("the same page and input", `location.pathname === '/topics/draft' &&
+		[...document.querySelectorAll('dialog[open] textarea')].some((e) => e.value === 'once')`)
 	b.escape()
 	b.click("Discard")
 	b.dialogClosed()

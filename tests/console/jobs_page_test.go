@@ -45,6 +45,10 @@ func TestJobsPage(t *testing.T) {
 	b.see("Stopped")
 	b.click("Continue")
 	b.see("Running")
+	b.visit("groups")
+	b.see("0 groups (2 internal hidden)")
+	b.until("show them", `(document.querySelector('#main [type=checkbox]').click(), true)`)
+	b.see("orders.dlq.moldau-redrive")
 
 	const rows = 200_000
 	b.visit("topics", "rows")

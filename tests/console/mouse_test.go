@@ -81,8 +81,15 @@ func (b *tab) escape() {
 	b.do(chromedp.KeyEvent(kb.Escape))
 }
 
-// back goes back to the Activity page, as if the user had come from there.
+// back goes back to the Activity page, as if the user had come from there. It discards the input of a dialog.
 func (b *tab) back() {
+	b.t.Helper()
+	b.pressBack()
+	b.until("the previous page", `(document.querySelector('.discard .danger')?.click(),
+		document.title.startsWith('Activity'))`)
+}
+
+func (b *tab) pressBack() {
 	b.t.Helper()
 	evaluate[bool](b, fmt.Sprintf(`((here) => {
 		history.replaceState(null, '', %q);
@@ -90,5 +97,4 @@ func (b *tab) back() {
 		history.back();
 		return true;
 	})(location.href)`, b.at("activity")))
-	b.until("the previous page", `document.title.startsWith('Activity')`)
 }

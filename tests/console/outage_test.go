@@ -3,10 +3,12 @@
 package console
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -37,12 +39,16 @@ func (p pageTexts) with(changes pageTexts) pageTexts {
 var healthyPages = pageTexts{
 	"overview": "partitions on 3 brokers", "flow": "rejects records", "topics": "payroll",
 	"topics/orders": "not JSON", "topics/orders/partitions": "In-sync replicas", "groups": "payroll-export",
-	"groups/billing": "Committed", "queues": "Queues", "schemas": "No schemas yet", "connectors": "search",
+	"groups/billing": "Committed", "groups/payroll-export": "Committed",
+	"queues": "Queues", "schemas": "No schemas yet", "connectors": "search",
 	"connectors/search": "Last 30 minutes", "sql": "ORDERS", "mirrors": "Mirrors", "nodes": "active controller",
 	"nodes/2": "Log size", "services": "Schema Registry", "requests": "Busiest", "profiles": "Share of the CPU time",
 	"balance": "Load per broker", "backups": "Backups", "access": "billing", "tenants": "Tenants",
-	"activity": "retention.ms=3600000", "manual": "Moldau manual",
+	"activity": "retention.ms=3600000", "manual": "Moldau manual", "jobs": "Import of a file into payroll",
 }
+
+// rawError matches the words of the libraries for a failed request.
+var rawError = regexp.MustCompile(`unable to dial|dial tcp|i/o timeout|context (canceled|deadline)|shard errors|EOF`)
 
 // securedSite is three secured nodes with all services that the console calls.
 type securedSite struct {
@@ -63,6 +69,7 @@ func startSecuredSite(t *testing.T) *securedSite {
 		"sasl.mechanism.inter.broker.protocol=PLAIN", login+` user_admin="secret" user_billing="secret";`,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users=User:admin;User:ANONYMOUS", "moldau.audit.topic=audit", "moldau.profiling.enable=true",
+		"offsets.topic.num.partitions=2",
 	)...)...)
 	for id := range int32(node.Nodes) {
 		s.cluster.Set(id+1, node.SetFlags("moldau.audit.file="+filepath.Join(t.TempDir(), "audit"))...)
@@ -131,12 +138,45 @@ func (s *securedSite) fill() {
 	s.api.Expect(`admin POST /sql {"ksql":"SET 'auto.offset.reset'='earliest'; `+
 		`CREATE STREAM orders (total INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON'); `+
 		`CREATE STREAM large AS SELECT * FROM orders;"}`, "200", "CSAS_LARGE")
+	s.api.Expect("admin POST /topics/payroll/import?job=j value\nimported", "200", "")
+	s.api.Await("admin GET /jobs", `"state":"done"`)
 	// These changes bypass the console.
 	set := func(name, value string) []kadm.AlterConfig { return []kadm.AlterConfig{{Name: name, Value: &value}} }
 	_, err := admin.AlterTopicConfigs(s.Context(), set("retention.ms", "3600000"), "payroll")
 	s.must(err)
 	_, err = admin.AlterBrokerConfigs(s.Context(), set("ssl.key.password", "hunter2"), 1)
 	s.must(err)
+	s.api.Await("admin GET /activity", "retention.ms=3600000") // in partition 0
+	s.api.Expect(`admin POST /topics/audit/partitions {"count":2}`, "200", "")
+}
+
+// placeLeaders makes broker 3 lead the partitions of the services, so that they lose the most when it dies. The topics
+// orders, payroll and audit start at broker 1, which survives. It also coordinates payroll-export, but not billing.
+func (s *securedSite) placeLeaders() {
+	admin := kadm.NewClient(s.client)
+	wait.For(s, waitTimeout, func() error {
+		topics, err := admin.ListTopicsWithInternal(kadm.WithAuthorizedOps(s.Context()))
+		if err != nil {
+			return err
+		}
+		moves := kadm.AlterPartitionAssignmentsReq{}
+		topics.EachPartition(func(p kadm.PartitionDetail) {
+			order := []int32{3, 2, 1}
+			isSpread := slices.Contains([]string{"orders", "payroll", "audit"}, p.Topic)
+			if isSpread || (p.Topic == "__consumer_offsets" && p.Partition == 0) {
+				order = []int32{p.Partition%3 + 1, (p.Partition+1)%3 + 1, (p.Partition+2)%3 + 1}
+			}
+			if p.Leader != order[0] || !slices.Equal(p.Replicas, order) || len(p.ISR) < len(order) {
+				moves.Assign(p.Topic, p.Partition, order)
+			}
+		})
+		if len(moves) == 0 {
+			return nil
+		}
+		_, moveErr := admin.AlterPartitionAssignments(s.Context(), moves)
+		_, electErr := admin.ElectLeaders(s.Context(), kadm.ElectPreferredReplica, nil)
+		return errors.Join(fmt.Errorf("still to place: %v", moves), moveErr, electErr)
+	})
 }
 
 // checkRestrictedUser checks that a user sees its own topic and group, and no others.
@@ -175,6 +215,13 @@ func (b *tab) visitAll(state string, pages pageTexts, note string) {
 			path == "manual", note, waitTimeout.Milliseconds()/3)
 		shown, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
 		b.t.Logf("%s: %s took %v", state, path, time.Since(began).Round(time.Millisecond))
+		text := evaluate[string](b, "document.querySelector('#main').innerText")
+		if state == "two-down" {
+			b.t.Logf("TEXT %.900q", text)
+		} // DEBUG
+		if rawError.MatchString(text) {
+			b.t.Errorf("%s: %s shows a library's error: %.600q", state, path, text)
+		}
 		if err != nil || shown != "" {
 			b.t.Errorf("%s: %s lacks %q or %q (%v): %.600q", state, path, pages[path], note, err, shown)
 		}
@@ -216,6 +263,7 @@ func TestEveryPageDuringOutages(t *testing.T) {
 	peer.Heavy(t)
 	s := startSecuredSite(t)
 	s.fill()
+	s.placeLeaders()
 	b := open(t, s.api.URL)
 	b.signInAs("admin")
 	b.see("Refreshes automatically")
@@ -225,6 +273,8 @@ func TestEveryPageDuringOutages(t *testing.T) {
 	b.until("no dead letter topic without effect", `!document.body.innerText.includes('strict.dlq')`)
 	b.visit("activity")
 	b.see("ssl.key.password=(hidden)")
+	b.checkChartColors()
+	b.checkProfileWords()
 	s.checkRestrictedUser()
 
 	addresses := s.cluster.Kafka()
@@ -247,11 +297,14 @@ func TestEveryPageDuringOutages(t *testing.T) {
 	twoDown := oneDown.with(pageTexts{
 		"overview": "on 1 of 3 brokers", "topics": "no leader", "flow": "offline", "groups": "coordinator unavailable",
 		"groups/billing": "coordinator unavailable", "topics/orders": "orders", "nodes": "quorum is unknown",
-		"balance": "Balance", "backups": "backups is unknown", "activity": "has no leader that responds",
+		"balance": "Balance", "backups": "backups is unknown", "activity": "No leader responds for partition 1 of the topic audit",
+		"jobs": "The list may be incomplete", "groups/payroll-export": "Committed",
 		"schemas": "Schema Registry", "connectors": "Connectors", "sql": "SQL",
 	})
 	b.visitAll("two-down", twoDown, "Brokers 2 ("+addresses[1]+")")
 	s.api.Expect("admin GET /balancer/moldau/status", "503", "no active controller")
+	b.visit("activity")
+	b.see("retention.ms=3600000")
 	b.visit("nodes")
 	b.until("two red brokers", `document.querySelectorAll('[aria-label=Brokers] .dot.bad').length === 2`)
 	s.checkRestrictedUser()

@@ -133,5 +133,8 @@ func (o colleague) connectorCases(dir string) []writeCase {
 		name: "set offset", routes: []string{"PATCH /connect/connectors/{name}/offsets"}, submit: "Set offset",
 		open:    o.opens(filled, "connectors/NAME", "Set offset", "Partition", "0", "Next offset", "1"),
 		applied: o.finds(path+"/offsets", `"kafka_offset":1`), interfere: advance, conflict: "offset 7",
-	}}
+	}, o.repeatable(
+		writeCase{name: "restart", routes: []string{"POST /connect/connectors/{name}/restart"}, submit: "Restart"},
+		stopped, "connectors/NAME", "restarted connector", edit),
+	}
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/node"
@@ -47,6 +48,14 @@ func TestSinkOffsets(t *testing.T) {
 	b.dialogClosed()
 	b.see("offset 1")
 	b.screenshot("sink-offsets")
+
+	byPattern := strings.Replace(create, `"topics":"NAME"`, `"topics.regex":"ord.*"`, 1)
+	o.does(byPattern)("pattern")
+	for topic, want := range map[string]string{"payroll": "matches ord.*", "ordres": "or create the topic first"} {
+		o.opens(o.does(), "connectors/NAME", "Set offset", "Topic", topic, "Partition", "0", "Next", "0")(b, "pattern")
+		b.click("Set offset")
+		b.see(want)
+	}
 
 	// The offsets come from the group's coordinator, which can be down while the worker runs.
 	b.visit("connectors")

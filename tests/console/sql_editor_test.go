@@ -51,8 +51,10 @@ func TestSQLEditor(t *testing.T) {
 	for _, text := range []string{"DEFINE pin = 'opensesame';", "CREATE SINK CONNECTOR c WITH ('pin'='opensesame');", "CREATE SINK CONECTOR c WITH ('pin'='opensesame');", "SET 'ssl.key.password'='opensesame';"} {
 		b.runSQL(text)
 		b.until("the end of the script",
-			`/Done|Failed|Not applied/.test(document.querySelector('.sql [role=status]').textContent)`)
+			`/Done|Failed/.test(document.querySelector('.sql [role=status]').textContent)`)
 	}
+	b.until("no secret in the session", `((text) => text.includes('${pin}') && !text.includes('opensesame'))(
+		document.querySelector('.sql-session').textContent)`)
 	b.until("no violation and no stored secret", `!violations.length && !JSON.stringify([localStorage, sessionStorage, location.href]).includes('opensesame')`)
 	b.visit("sql")
 	b.press("History")
@@ -67,10 +69,48 @@ func TestSQLEditor(t *testing.T) {
 	b.press("History")
 	b.see("No statements yet.")
 
+	b.press("Close")
+	b.keepSession()
+	b.keepDraft()
+
 	for topic, end := range map[string]string{"MINUTES": "10:31", "VISITS": "10:30"} {
 		l.awaitAPI("/topics/"+topic+"/records?q=key%3D1234567890123456789", `{\"key\":\"1234567890123456789\",\"windowStart\":\"2025-07-01T10:30:00Z\",\"windowEnd\":\"2025-07-01T`+end)
 	}
 	b.checkNoErrors()
+}
+
+// keepSession runs SET and DEFINE alone, and then uses them on a later visit.
+func (b *tab) keepSession() {
+	const query = "SELECT '${word}' + '!' AS greeting FROM `web-log` EMIT CHANGES LIMIT 1;"
+	b.runSQL("SET 'auto.offset.reset'='earliest';")
+	b.see("auto.offset.reset = earliest")
+	b.until("the start", `document.querySelector('.sql select').value === 'earliest'`)
+	b.runSQL("DEFINE word = 'ahoj';")
+	b.see("${word}")
+	b.press("Topics")
+	b.see("Create topic")
+	b.press("SQL")
+	b.see("${word}")
+	b.runSQL(query)
+	b.see("ahoj!")
+	b.screenshot("sql-session")
+	b.runSQL("UNSET 'auto.offset.reset';")
+	b.until("the default start", `document.querySelector('.sql select').value === ''`)
+	b.click("×")
+	b.until("an empty session", `!document.querySelector('.sql-session').textContent`)
+}
+
+// keepDraft follows a link with a statement to the editor, and then returns with Back.
+func (b *tab) keepDraft() {
+	const both = `/^-- draft\s*SHOW TOPICS;$/.test([...` + editorRoot +
+		`.querySelectorAll('.cm-line')].map((e) => e.textContent).join('').trim())`
+	b.enterSQL("-- draft", 0)
+	evaluate[bool](b, `import('/page.js').then((page) => (page.navigate('/sql?q=SHOW TOPICS;'), true))`)
+	b.until("the draft and the linked statement", both)
+	b.press("Topics")
+	b.see("Create topic")
+	evaluate[bool](b, "(history.back(), true)")
+	b.until("the same text", both)
 }
 
 // completeSQL types the start of each kind of name, and accepts the first suggestion.

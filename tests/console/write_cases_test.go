@@ -29,6 +29,8 @@ type writeCase struct {
 	// conflict is what the page shows instead of applying the change after interfere. If it is empty, the two
 	// changes are independent, and the change must apply.
 	conflict string
+	// isShared reports that interfere makes the same change, so that applied cannot tell whose it is.
+	isShared bool
 }
 
 // watchWrites records the page's writes. While window.loses is set, their responses are lost.
@@ -117,7 +119,7 @@ func (b *tab) tryConflict(c writeCase) {
 		`[...document.querySelectorAll('[role=alert], dialog .error')]`+
 			`.some((e) => e.innerText.includes(%q))`, c.conflict))
 	b.screenshot("conflict-" + name)
-	if c.applied(name) {
+	if !c.isShared && c.applied(name) {
 		b.t.Error("the change was applied despite the conflict")
 	}
 }

@@ -28,25 +28,30 @@ func matches(t *testing.T, glob, pattern string) (found []string) {
 
 // TestEveryWriteHasCase requires a writeCase for each route that writes.
 func TestEveryWriteHasCase(t *testing.T) {
-	const harmless = "it has no dialog, and repeating it changes no data"
+	const (
+		likeRestart = "it is the button of the case restart, and sets a state, whatever the previous one was"
+		addsOnly    = "it has no input and changes no data, so no view of it can be outdated"
+	)
 	exempt := map[string]string{
-		"POST /elections":                    harmless,
-		"DELETE /topics/*/moves":             harmless,
-		"POST /backups":                      harmless,
-		"POST /backups/verify":               harmless,
-		"PUT /connect/connectors/*/pause":    harmless,
-		"PUT /connect/connectors/*/stop":     harmless,
-		"POST /connect/connectors/*/restart": harmless,
-		"PUT /registry/config/*":             harmless,
-		"PUT /connect/connectors/*/config":   "no page sends it",
-		"POST /topics/*/validation/settings": "it has the dialog and the handler of /topics/*/settings",
+		"PUT /connect/connectors/*/pause":  likeRestart,
+		"PUT /connect/connectors/*/stop":   likeRestart,
+		"POST /backups":                    addsOnly,
+		"POST /backups/verify":             addsOnly,
+		"DELETE /topics/*/moves":           "it has no dialog, and leaves each partition with its replicas",
+		"POST /balancer/moldau/stop":       "it has no dialog, and TestBalance clicks it twice",
+		"PUT /registry/config/*":           "it has no dialog or button, and TestResultsFollowTheirInputs has its conflict",
+		"PUT /connect/connectors/*/config": "no page sends it",
 	}
 	normalize := func(text string) string {
 		text = strings.NewReplacer(" connect/", " /connect/", " registry/", " /registry/").Replace(text)
 		return regexp.MustCompile(`\{\w+\}`).ReplaceAllString(text, "*")
 	}
 	tested := normalize(strings.Join(matches(t, "*_test.go", `routes: +\[\]string\{((?:\s*"[^"]+",?)+)`), ""))
-	for _, route := range matches(t, "../../console/api/*.go", `[({]"((?:POST|PUT|PATCH|DELETE) [^"]+)", "`) {
+	routes := matches(t, "../../console/api/*.go", `[({]"((?:POST|PUT|PATCH|DELETE) [^"]+)", "`)
+	for _, path := range matches(t, "../../console/internal/web/static/*.js", `'POST', '(/balancer/[^']+)'`) {
+		routes = append(routes, "POST "+path)
+	}
+	for _, route := range routes {
 		route = normalize(route)
 		if exempt[route] == "" && !strings.Contains(tested, `"`+route+`"`) {
 			t.Errorf("no writeCase has the route %s", route)

@@ -95,7 +95,9 @@ func shows(text string) string { return fmt.Sprintf("document.body.innerText.inc
 // concurrent change.
 func TestWrites(t *testing.T) {
 	peer.Heavy(t)
-	o := newColleague(t, node.Start(t, node.Options{Flags: consoleapi.AuthorizerFlags()}).Kafka)
+	n := node.Start(t, node.Options{Flags: append(consoleapi.AuthorizerFlags(), flowFlags()...)})
+	o := newColleague(t, n.Kafka)
+	o.b.tryWrites([]writeCase{o.shareCase(newLedger(t, n.Kafka, o.b.base))})
 	o.b.tryWrites(o.topicCases())
 	o.b.tryWrites(o.groupCases())
 	o.b.tryWrites(o.securityCases())
@@ -150,8 +152,60 @@ func (o colleague) topicCases() []writeCase {
 	},
 		o.setting(writeCase{name: "topic config", routes: []string{"POST /topics/{topic}/settings"}},
 			topic, "topics/NAME/settings", "/topics/NAME/settings", "file.delete.delay.ms"),
+		o.validationCase(topic),
+		o.repeatable(writeCase{name: "election", routes: []string{"POST /elections"}, submit: "Elect preferred"},
+			o.does(), "nodes", "elected preferred leaders", topic),
 		o.setting(writeCase{name: "broker config", routes: []string{"POST /nodes/{node}/settings"}},
 			o.does(), "nodes/1/settings", "/nodes/1/settings", "log.segment.delete.delay.ms"),
+	}
+}
+
+func (o colleague) validationCase(topic func(string)) writeCase {
+	const path, mode = "/topics/NAME/validation/settings", "moldau.schema.validation.mode"
+	const property = "confluent.value.schema.validation"
+	return writeCase{
+		name: "validation", routes: []string{"POST /topics/{topic}/validation/settings"}, submit: "Save",
+		open: func(b *tab, name string) {
+			topic(name)
+			b.visit("topics", name, "validation")
+			b.until("edit it", `(document.querySelector('[data-key="set-`+property+`"]').click(), true)`)
+			b.fill("Value", "true")
+		},
+		applied:   o.finds(path, `"name":"`+property+`","value":"true"`),
+		interfere: o.does("POST " + path + ` {"set":{"` + mode + `":"count"}}`),
+	}
+}
+
+// repeatable returns the case of a button whose effect leaves no state. The console's activity counts its writes.
+func (o colleague) repeatable(c writeCase, prepare func(string), page, did string, interfere func(string)) writeCase {
+	count := func() int {
+		_, body := o.call("GET /activity", "")
+		return strings.Count(body, did)
+	}
+	var before int
+	c.open = func(b *tab, name string) {
+		prepare(name)
+		before = count()
+		b.visit(strings.Split(strings.ReplaceAll(page, "NAME", name), "/")...)
+	}
+	c.applied, c.interfere = func(string) bool { return count() == before+1 }, interfere
+	return c
+}
+
+// shareCase shifts a share group, whose offsets have their own requests.
+func (o colleague) shareCase(l *ledger) writeCase {
+	const state = "/group/state?name=NAME"
+	group := func(name string) {
+		o.does(createTopic, addRecord, addRecord, addRecord, addRecord)(name)
+		l.runCommand("consume", name, "--share", "--group", name, "-n", "1")
+		o.does(`POST /group/offsets?name=NAME {"to":"offset","offset":1}`)(name)
+		l.awaitAPI("/group?name="+name, `"committed":1`)
+	}
+	shift := o.opens(group, "queues/NAME", "Reset offsets", "Reset to", "by", "Number of messages", "1")
+	return writeCase{
+		name: "shift queue", routes: []string{"POST /group/offsets"}, submit: "Reset offsets",
+		open: then(shift, shows("1 message will be skipped")), applied: o.finds(state, `"NAME-0":"2"`),
+		interfere: o.does(`POST /group/offsets?name=NAME {"to":"offset","offset":3}`), conflict: changed,
 	}
 }
 
@@ -235,7 +289,29 @@ func (o colleague) securityCases() []writeCase {
 	}}
 }
 
-// TestReplicaWrites lowers the replication factor to 1, which needs a confirmation.
+// TestQuotasOfAllKinds edits the quotas that are no whole byte rates.
+func TestQuotasOfAllKinds(t *testing.T) {
+	peer.Heavy(t)
+	o := newColleague(t, node.Start(t, node.Options{Flags: consoleapi.AuthorizerFlags()}).Kafka)
+	for _, c := range []struct{ entity, key, label, value string }{
+		{`"ip":"127.0.0.9"`, "connection_creation_rate", "New connections", "7"},
+		{`"user":"ann"`, "controller_mutation_rate", "Created and deleted", "2.5"},
+		{`"client":"batch"`, "request_percentage", "Request percentage", "0.5"},
+	} {
+		o.does(fmt.Sprintf(`POST /quotas {%s,"values":{%q:100}}`, c.entity, c.key))("")
+		o.opens(o.does(), "access", "Edit quota", c.label, c.value)(o.b, "")
+		o.b.click("Save")
+		o.b.dialogClosed()
+		o.b.visit("access")
+		o.b.see(strings.ReplaceAll(c.key, "_", " ") + " " + c.value)
+		o.opens(o.does(), "access", "Delete quota")(o.b, "")
+		o.b.click("Delete quota")
+		o.b.until("no quota", `!document.body.innerText.includes('Edit quota')`)
+	}
+}
+
+// TestReplicaWrites lowers the replication factor to 1, which needs a confirmation. It also sets a property
+// for all brokers.
 func TestReplicaWrites(t *testing.T) {
 	peer.Heavy(t)
 	o := newColleague(t, node.StartCluster(t, "--set", "broker.session.timeout.ms=120000").Seeds())
@@ -247,4 +323,19 @@ func TestReplicaWrites(t *testing.T) {
 		open:    then(then(lower, shows("1 partition will be reassigned")), confirm),
 		applied: o.finds("/topics/NAME", `"replicas":1,`), interfere: o.does("DELETE /topics/NAME"), conflict: " ",
 	}})
+
+	const property = "log.segment.delete.delay.ms"
+	o.b.visit("nodes", "1", "settings")
+	o.b.until("edit it", `(document.querySelector('[data-key="set-`+property+`"]').click(), true)`)
+	o.b.fill("Value", "50000")
+	o.b.until("for all brokers", `(document.querySelector('dialog [type=checkbox]').click(), true)`)
+	o.b.click("Save")
+	for _, id := range []string{"1", "2", "3"} {
+		wait.Contains(t, waitTimeout, `"`+property+`","value":"50000"`, func() string {
+			_, body := o.call("GET /nodes/NAME/settings", id)
+			return body
+		})
+	}
+	o.b.visit("activity")
+	o.b.see(property + "=50000")
 }

@@ -75,6 +75,11 @@ func (r Record) Clone() Record {
 // so that the ACLs of a tenant cover them.
 func Prefix(topic string) string { return topic + ".moldau-" }
 
+// IsGroup reports whether a group stores a job or the memory of redrives, and has no consumers.
+func IsGroup(name string) bool {
+	return strings.Contains(name, Prefix("")+"job.") || strings.Contains(name, Prefix("")+"redrive")
+}
+
 // Group returns the group that stores a job. The owner is any text that identifies a user.
 func Group(topic, owner, id string) string { return topic + ownerInfix(owner) + id }
 

@@ -45,6 +45,8 @@ export function show(c) {
     if (!audit) return [unavailable(c, auditError), ownChanges(changes ?? [])];
     const older = audit.older ?? '';
     return [
+      audit.unread && h('p', { class: 'note unknown wrap' }, 'This list is incomplete. No leader responds for ',
+        `partition${audit.unread.length > 1 ? 's' : ''} ${audit.unread.join(', ')} of the topic ${audit.topic}.`),
       audit.lines.length ? auditTable(audit.lines) : empty(`No entries in ${older ? 'this part of ' : ''}the log.`),
       older || params.before ? h('div', { class: 'pager' },
         button('Newest', () => go({ before: '' }), { disabled: !params.before, 'data-key': 'newest' }),

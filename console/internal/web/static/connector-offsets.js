@@ -64,20 +64,36 @@ export function offsetSection(c, name) {
   return poll(c, load, ([offsets, status, config]) => h('div', { class: 'stack' },
     offsets.length ? offsetTable(offsets) : h('p', { class: 'muted' }, 'No committed offsets.'),
     c.readOnly ? null : h('div', { class: 'tools' }, status.connector.state === 'STOPPED' ? [
-      status.type === 'sink' && button('Set offset', () => setSinkOffset(c, name, offsets, config.topics ?? '')),
+      status.type === 'sink' && button('Set offset', () => setSinkOffset(c, name, offsets, config)),
       offsets.length > 0 && button('Reset offsets', () => resetOffsets(c, name, offsets)),
     ] : h('small', null, 'Stop the connector to change its offsets.')),
   ), undefined, unknown).box;
 }
 
 /**
+ * Reports whether a topic can match a worker's pattern. The strict syntax rejects what only the worker understands.
+ * @param {string} topic @param {string} pattern
+ */
+function mayMatch(topic, pattern) {
+  try {
+    return pattern.includes('&&') || new RegExp(`^(?:${pattern})$`, 'u').test(topic);
+  } catch {
+    return true;
+  }
+}
+
+/**
  * Throws an error for a position that a sink cannot reach. Workers accept any offset of any existing partition.
- * @param {Context} c @param {string} topics The sink's topics, which are empty if it uses a pattern.
+ * @param {Context} c @param {ConnectorConfig} config
  * @param {string} topic @param {number} partition @param {number} offset
  */
-async function checkPosition(c, topics, topic, partition, offset) {
-  if (topics.trim() && !topics.split(',').some((own) => own.trim() === topic)) {
+async function checkPosition(c, config, topic, partition, offset) {
+  const topics = config.topics?.trim(), pattern = config['topics.regex']?.trim();
+  if (topics && !topics.split(',').some((own) => own.trim() === topic)) {
     throw new Error(`This connector does not read the topic ${topic}. Enter one of its topics: ${topics}.`);
+  }
+  if (pattern && !mayMatch(topic, pattern)) {
+    throw new Error(`This connector does not read the topic ${topic}. Enter a topic that matches ${pattern}.`);
   }
   /** @type {Topic | null} */
   let found = null;
@@ -96,10 +112,10 @@ async function checkPosition(c, topics, topic, partition, offset) {
 
 /**
  * Opens the dialog that sets one offset of a sink, which need not have committed any.
- * @param {Context} c @param {string} name @param {ConnectorOffset[]} offsets @param {string} topics
+ * @param {Context} c @param {string} name @param {ConnectorOffset[]} offsets @param {ConnectorConfig} config
  */
-function setSinkOffset(c, name, offsets, topics) {
-  const basis = new Basis(stateOf(offsets));
+function setSinkOffset(c, name, offsets, config) {
+  const basis = new Basis(stateOf(offsets)), topics = config.topics ?? '';
   dialog('Set offset', (close) => {
     const topic = h('input', { required: true, value: topics.includes(',') ? '' : topics.trim() });
     const [partition, offset] = [0, 1].map(() => h('input', { type: 'number', min: 0, required: true }));
@@ -107,11 +123,15 @@ function setSinkOffset(c, name, offsets, topics) {
       field('Topic', topic), field('Partition', partition),
       field('Next offset', offset, 'To skip a record that fails, enter its offset plus 1.'),
     ], async () => {
-      await checkPosition(c, topics, topic.value.trim(), Number(partition.value), Number(offset.value));
+      await checkPosition(c, config, topic.value.trim(), Number(partition.value), Number(offset.value));
       await change(c, name, basis, 'PATCH', { offsets: [{
         partition: { kafka_topic: topic.value.trim(), kafka_partition: Number(partition.value) },
         offset: { kafka_offset: Number(offset.value) },
-      }] });
+      }] }).catch((/** @type {unknown} */ err) => {
+        if (!errorMessage(err).includes('UNKNOWN_TOPIC_OR_PARTITION')) throw err;
+        throw new Error(`The topic ${topic.value.trim()} does not exist, or has no partition ${partition.value}. `
+          + 'Correct the input, or create the topic first.');
+      });
       close();
     }, button('Cancel', close));
   });

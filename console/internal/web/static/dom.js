@@ -109,8 +109,12 @@ addEventListener('click', (event) => {
 
 const openDialogs = () => [...document.querySelectorAll('dialog')].filter((d) => d.open);
 
-// A dialog belongs to its page.
-addEventListener('popstate', () => openDialogs().forEach((d) => d.close()));
+// A dialog belongs to its page. This listener precedes the router's, so a dialog can keep the page.
+addEventListener('popstate', (event) => {
+  const asks = (/** @type {Element} */ d) => !d.dispatchEvent(new Event('leaving', { cancelable: true }));
+  if (event.isTrusted && openDialogs().reverse().some(asks)) event.stopImmediatePropagation();
+  else openDialogs().forEach((d) => d.close());
+});
 
 // Browsers let a page prevent only every second cancel event, but every key press.
 addEventListener('keydown', (event) => {
@@ -138,7 +142,7 @@ function destination(to) {
 
 /**
  * Opens a modal dialog, which is removed from the document when it closes. It closes when the user leaves the page,
- * and asks before Escape discards input.
+ * and asks before Escape or Back discards input.
  * @param {string} title
  * @param {(close: () => void) => Child} content
  * @param {{wide?: boolean, to?: Child}} [options] `to` names the destination, if that is not the page's resource.
@@ -151,8 +155,9 @@ export function dialog(title, content, { wide = false, to } = {}) {
     d.close();
   };
   const keep = button('Keep editing', () => question.remove());
+  let discard = close;
   const question = h('div', { class: 'note discard', role: 'alert' },
-    h('span', null, 'Discard your input?'), keep, button('Discard', close, { class: 'danger' }));
+    h('span', null, 'Discard your input?'), keep, button('Discard', () => discard(), { class: 'danger' }));
   let hasInput = false;
   d.addEventListener('input', () => {
     hasInput = true;
@@ -160,12 +165,24 @@ export function dialog(title, content, { wide = false, to } = {}) {
     for (const e of d.querySelectorAll('.outcome')) e.dispatchEvent(new Event('outdated'));
   }, { capture: true }); // The listeners of the fields run later, and can start a new preview.
   d.addEventListener('submitted', () => (hasInput = false));
+  /** @param {() => void} action */
+  const ask = (action) => {
+    discard = action;
+    d.prepend(question);
+    keep.focus();
+  };
+  const page = location.href;
+  d.addEventListener('leaving', (event) => {
+    if (!hasInput || question.isConnected) return; // A second Back leaves.
+    event.preventDefault();
+    history.pushState(null, '', page); // The address has already changed.
+    ask(() => history.back());
+  });
   d.addEventListener('cancel', (event) => {
     if (!hasInput || event.target !== d) return; // A file input also has a cancel event.
     event.preventDefault();
     if (question.isConnected) return question.remove();
-    d.prepend(question);
-    keep.focus();
+    ask(close);
   });
   append(d, [h('h1', null, title), destination(to), content(close)]);
   document.body.appendChild(d);

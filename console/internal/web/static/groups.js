@@ -21,7 +21,9 @@ const previewRowsMax = 50, partitionsMax = 100_000;
 /** @param {Context} c */
 export function show(c) {
   if (c.parts.length) return showGroup(c, 'groups');
-  const { box, filter } = list(c, '/groups', (/** @type {GroupList} */ data, state) => {
+  const total = h('small');
+  const { box, filter, internal } = list(c, '/groups', (/** @type {GroupList} */ data, state) => {
+    total.textContent = count(data.total, 'group') + (data.hidden ? ` (${number(data.hidden)} internal hidden)` : '');
     if (!data.total) return empty(state.filter ? `No consumer groups match “${state.filter}”.` : 'No consumer groups yet.');
     return [table([
       { text: 'Group ID', class: 'name', sort: 'name' }, { text: 'State', class: 'hide-s' }, { text: 'Type', class: 'hide-s' },
@@ -37,7 +39,8 @@ export function show(c) {
       sparkline(g.line, g.behind.ms > lagWarningMs ? 'bad' : 'accent', data.groups),
     ]), { ...state, label: 'Consumer groups' }), pager(state.from, data.groups.length, data.total, state.seek)];
   });
-  return [h('div', { class: 'page' }, h('h1', null, 'Consumer groups'), h('div', { class: 'actions' }, filter)), box];
+  const actions = h('div', { class: 'actions' }, internal, filter);
+  return [h('div', { class: 'page' }, h('h1', null, 'Consumer groups'), total, actions), box];
 }
 
 /**

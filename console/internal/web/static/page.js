@@ -170,7 +170,9 @@ export function list(c, path, view) {
     clearTimeout(debounce);
     debounce = setTimeout(() => change({ q: filter.value, from: 0 }), 200);
   } });
-  return { box, filter, change, params };
+  const onchange = () => change({ internal: params.internal ? '' : '1', from: 0 });
+  const checkbox = h('input', { type: 'checkbox', checked: !!params.internal, onchange });
+  return { box, filter, internal: h('label', { class: 'check' }, checkbox, 'Internal') };
 }
 
 /**

@@ -2,13 +2,14 @@
 /** @import { Context } from './page.js' */
 /** @import { SqlCatalog, SqlEvent, SqlFailure, SqlSource, TopicList } from './types.js' */
 import { query, stream } from './api.js';
-import { button, errorMessage, h, render, select } from './dom.js';
+import { button, errorMessage, h, render } from './dom.js';
 import { number } from './format.js';
 import { apiUrl, link, poll, updateQuery } from './page.js';
 import { createEditor } from './sql-editor.js';
 import { graph, selectFrom } from './sql-graph.js';
 import { remember, showHistory } from './sql-history.js';
 import { resultTable } from './sql-results.js';
+import { sessionControls } from './sql-session.js';
 
 /** @typedef {ReturnType<typeof createEditor>} Editor */
 
@@ -32,8 +33,7 @@ function editor(c) {
   const linked = c.query.get('q') ?? '';
   if (!draft.trim()) draft = linked;
   updateQuery({ q: '' }); // Back must not insert it again.
-  const start = select([['', 'Start: default'], ['earliest', 'Start: earliest'], ['latest', 'Start: latest']]);
-  start.ariaLabel = 'Where new queries start';
+  const session = sessionControls(c.cluster);
   const results = h('div', { class: 'sql-results' }), status = h('small', { role: 'status' }, 'Ctrl+Enter runs the selection, or everything. Ctrl+Space completes.');
   /** @type {AbortController | undefined} */
   let running;
@@ -41,7 +41,7 @@ function editor(c) {
     const own = (running = new AbortController());
     action.textContent = 'Stop';
     status.textContent = 'Running…';
-    status.textContent = await execute(c, input, start.value, results, AbortSignal.any([own.signal, c.signal]));
+    status.textContent = await execute(c, input, session, results, AbortSignal.any([own.signal, c.signal]));
     running = undefined;
     action.textContent = 'Run';
   };
@@ -58,7 +58,9 @@ function editor(c) {
     return catalog.sources.map((s) => ({ ...s, rate: 0 }));
   };
   return h('div', { class: 'sql' },
-    h('div', null, input.element, h('div', { class: 'tools' }, action, start, button('History', () => showHistory(c, input.append)), status), results),
+    h('div', null, input.element,
+      h('div', { class: 'tools' }, action, session.start, button('History', () => showHistory(c, input.append)), status),
+      session.list, results),
     h('aside', { 'aria-label': 'Streams, tables and topics' }, poll(c, load, (sources) => sourceList(sources, insert)).box, topicList(c, input)));
 }
 
@@ -96,9 +98,10 @@ function topicList(c, input) {
 
 /**
  * Runs the selected text, or all text, and returns a description of the outcome.
- * @param {Context} c @param {Editor} input @param {string} start @param {HTMLElement} results @param {AbortSignal} signal
+ * @param {Context} c @param {Editor} input @param {ReturnType<typeof sessionControls>} session
+ * @param {HTMLElement} results @param {AbortSignal} signal
  */
-async function execute(c, input, start, results, signal) {
+async function execute(c, input, session, results, signal) {
   const value = input.text(), { from, to } = input.selection();
   const ksql = from < to ? value.slice(0, from).replace(/[^\n]/gu, ' ') + value.slice(from, to) : value; // The spaces keep the positions of errors.
   /** @type {ReturnType<typeof resultTable> | undefined} */
@@ -111,6 +114,8 @@ async function execute(c, input, start, results, signal) {
       if (e.warning) return results.append(h('p', { class: 'note wrap' }, 'Warning: ' + e.warning));
       if (e.begin && !parsed) remember(c, ksql.trim());
       parsed = true;
+      if (e.begin) outcome = 'Done.';
+      if (e.session && !session.update(e.session)) outcome = 'Done. The last statement has changed no setting.';
       table?.end();
       table = e.table && resultTable(e.table);
       if (table) results.append(table.box);
@@ -120,24 +125,13 @@ async function execute(c, input, start, results, signal) {
         outcome = 'Failed.';
         results.append(failureView(e.failure, input));
       }
-    }, { ksql, properties: start ? { 'auto.offset.reset': start } : {} });
+    }, { ksql, ...session.state });
   } catch (err) {
     outcome = signal.aborted ? 'Stopped.' : 'Failed.';
     if (!signal.aborted) results.append(h('p', { class: 'note bad wrap', role: 'alert' }, errorMessage(err)));
   }
   table?.end();
-  if (outcome === 'Done.' && endsWithSetting(ksql)) {
-    results.append(h('p', { class: 'note wrap', role: 'alert' }, 'The last statement had no effect. SET, UNSET and ',
-      'DEFINE apply only to the statements that follow them in the same run. Run them together.'));
-    return 'Not applied.';
-  }
   return outcome;
-}
-
-/** @param {string} script */
-function endsWithSetting(script) {
-  const bare = script.replace(/'[^']*'|`[^`]*`|"[^"]*"|--.*|\/\*[^]*?\*\//g, ' ');
-  return /^\s*(set|unset|define)\b/i.test(bare.split(';').findLast((statement) => statement.trim()) ?? '');
 }
 
 /** @param {SqlFailure} failure @param {Editor} input */

@@ -17,7 +17,7 @@ export function show(c) {
   // The cluster does not reveal which names an ACL allows.
   const createsSome = !createsAny && !c.readOnly && h('p', { class: 'muted note-below' },
     'Your ACLs limit the topics that you can see and create. ', button('Try a new topic name', () => createTopic(c), { class: 'plain' }));
-  const { box, filter, params, change } = list(c, '/topics', (/** @type {TopicList} */ data, state) => {
+  const { box, filter, internal } = list(c, '/topics', (/** @type {TopicList} */ data, state) => {
     total.textContent = count(data.total, 'topic') + (data.hidden ? ` (${number(data.hidden)} internal hidden)` : '');
     if (!data.total) return state.filter ? empty(`No topics match “${state.filter}”.${data.hidden ? ' Select Internal to include internal topics.' : ''}`) : empty('No topics yet.', createButton());
     return [table([
@@ -26,9 +26,8 @@ export function show(c) {
       { text: 'Retention', class: 'hide-s nowrap' }, { text: 'Consumers', sort: 'behind' },
     ], data.topics.map((t) => topicRow(c, t, data)), { ...state, label: 'Topics' }), pager(state.from, data.topics.length, data.total, state.seek)];
   });
-  const internal = h('input', { type: 'checkbox', checked: !!params.internal, onchange: () => change({ internal: internal.checked ? '1' : '', from: 0 }) });
   return [h('div', { class: 'page' }, h('h1', null, 'Topics'), total,
-    h('div', { class: 'actions' }, h('label', { class: 'check' }, internal, 'Internal'), filter, createButton())), box, createsSome];
+    h('div', { class: 'actions' }, internal, filter, createButton())), box, createsSome];
 }
 
 /** @param {Context} c @param {TopicRow} t @param {TopicList} list */

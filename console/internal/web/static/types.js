@@ -17,7 +17,7 @@
  */
 /**
  * @typedef {object} Activity It has either the audit log, or the other properties.
- * @property {{lines: AuditLine[], older?: string}} [audit]
+ * @property {{topic: string, lines: AuditLine[], older?: string, unread?: number[]}} [audit]
  * @property {string} [auditError]
  * @property {{at: number, who: string, did: string, what: string, values?: string, error?: string}[]} [changes]
  */
@@ -199,7 +199,7 @@
  * @property {Point[] | null} line
  */
 
-/** @typedef {{groups: GroupRow[], total: number, counting: boolean}} GroupList */
+/** @typedef {{groups: GroupRow[], total: number, hidden: number, counting: boolean}} GroupList */
 /** @typedef {{id: string, instance?: string, client: string, host: string, protocol?: string, assigned: Record<string, number[] | null> | null, tasks?: Tasks}} Member */
 /** @typedef {{processId: string, endpoint?: string, active: string[], standby: string[], warmup: string[]}} Tasks */
 /** @typedef {{topic: string, partition: number, committed: number, end: number, lag: number, behind: TimeLag, member?: string, unknown?: boolean, inFlight?: InFlight}} GroupOffset */
@@ -272,7 +272,11 @@
 /** @typedef {{columns: string[], types?: string[], live?: boolean, keyed?: boolean, key?: number[]}} SqlTable */
 /** @typedef {(string | null)[]} SqlRow */
 /** @typedef {{message: string, line: number, column: number}} SqlFailure */
-/** @typedef {{begin?: {change?: string}, text?: string, warning?: string, table?: SqlTable, row?: SqlRow, deleted?: SqlRow, failure?: SqlFailure, done?: boolean}} SqlEvent */
+/** @typedef {{properties?: Record<string, string>, variables?: Record<string, string>}} SqlSession */
+/**
+ * @typedef {{begin?: {change?: string}, text?: string, warning?: string, table?: SqlTable, row?: SqlRow,
+ *   deleted?: SqlRow, session?: SqlSession, failure?: SqlFailure, done?: boolean}} SqlEvent
+ */
 
 // Balance.
 
