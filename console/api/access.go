@@ -85,9 +85,10 @@ func access(r *request) (any, error) {
 		result["rulesWarning"] = cmp.Or(warning, errorText(err))
 	}
 	superUsers := []string{}
-	authorizer, err := r.admin().Authorizer(r.Context(), nil)
-	if err == nil { // the page is useful without them
-		for _, p := range authorizer.SuperUsers {
+	configs, _ := r.liveBrokerConfigs() // the page is useful without the super users
+	for text := range strings.SplitSeq(configs["super.users"], ";") {
+		p, ok := acl.ParsePrincipal(strings.TrimSpace(text))
+		if ok {
 			superUsers = append(superUsers, p.String())
 		}
 	}

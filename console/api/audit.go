@@ -16,9 +16,7 @@ import (
 
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/console/records"
-	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/base/timeout"
-	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/service"
 )
 
@@ -68,14 +66,9 @@ var errNoAuditTopic = errors.New("the cluster does not collect its audit log in 
 // auditTopic returns the topic to which the brokers copy their audit logs. Its name is no secret, so the console's own
 // user reads it.
 func (r *request) auditTopic() (string, error) {
-	nodes := r.cluster.Watch.Glance(r.Context()).Nodes
-	i := slices.IndexFunc(nodes, func(n watch.Node) bool { return n.Down == "" })
-	if i < 0 {
-		return "", errors.New("no broker responds")
-	}
 	own := *r
 	own.client = r.cluster.Client
-	configs, err := own.configValues(admin.BrokerResource(nodes[i].ID))
+	configs, err := own.liveBrokerConfigs()
 	if err == nil && configs["moldau.audit.topic"] == "" {
 		err = errNoAuditTopic
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -148,6 +149,9 @@ func flowService(transport http.RoundTripper, name, setting string, deployed boo
 	}
 	// The transport replaces the address, and the context limits the duration.
 	s.Endpoint = &jsonapi.Endpoint{Name: name, URL: "http://service", HTTP: httpclient.Over(withCallerCredentials{transport}, 0)}
+	s.Endpoint.Unreachable = func(cause error) error {
+		return explained{cause, errorText(unreachable{fmt.Errorf("cannot reach %s: %w", name, cause)})}
+	}
 	return s
 }
 

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/client/admin"
 )
 
 const (
@@ -54,10 +54,8 @@ func (r *request) limited(what string) (*request, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	go func() {
 		for wait := outageTimeout; r.api.Clock.Sleep(wait, ctx.Done()); wait = degradedTimeout {
-			p := r.cluster.Watch.Picture()
-			if p.Unavailable() {
-				text := what + " has not responded. " + cmp.Or(outageText(p), "A part of the cluster is unavailable.")
-				text += " Start the nodes that are down, or run 'moldau doctor'."
+			if r.cluster.Watch.Picture().Unavailable() {
+				text := what + " has not responded, because nodes are down: start them, or run 'moldau doctor'"
 				cancel(outageError{httpError{http.StatusServiceUnavailable, text}})
 			}
 		}
@@ -85,6 +83,16 @@ func (r *request) optional() (*request, context.CancelFunc) {
 	brief := *r
 	brief.Request = r.WithContext(ctx)
 	return &brief, cancel
+}
+
+// liveBrokerConfigs returns the configuration of a broker that responds.
+func (r *request) liveBrokerConfigs() (map[string]string, error) {
+	for _, n := range r.cluster.Watch.Glance(r.Context()).Nodes {
+		if n.Down == "" {
+			return r.configValues(admin.BrokerResource(n.ID))
+		}
+	}
+	return nil, errors.New("no broker responds")
 }
 
 // requireQuorum fails at once instead of a request that the brokers would forward to a missing controller.

@@ -122,7 +122,7 @@ func overview(r *request) (any, error) {
 		"at": p.At, "clusterId": p.ClusterID, "controller": p.Controller, "verdict": verdict(seen, facts), "backup": backup, "nodes": seen.Nodes,
 		"topics": len(seen.Topics) - internal, "internal": internal, "groups": len(groups),
 		"records": records, "bytes": bytes,
-		"written": written, "daysLeft": left, "counting": p.Counting, "stale": p.Stale,
+		"written": written, "daysLeft": left, "counting": p.Counting, "stale": p.Stale, "checking": facts == nil,
 	}, nil
 }
 

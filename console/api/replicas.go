@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,6 +88,7 @@ func planState(plan []moves.Move) state {
 // listMoves returns the ongoing reassignments of a topic and their progress.
 func listMoves(r *request) (any, error) {
 	t, _, err := r.findTopic()
+	err = cmp.Or(err, r.requireQuorum("their state"))
 	if err != nil {
 		return nil, err
 	}

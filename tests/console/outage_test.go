@@ -91,13 +91,18 @@ func startSecuredSite(t *testing.T) *securedSite {
 		console = append(console, setting+"="+s.services[name].URL)
 	}
 	s.api = consoleapi.Console{T: t, URL: node.Service(t, "console", s.cluster.Seeds(), console...)}
-	var err error
-	s.client, err = kgo.NewClient(kgo.SeedBrokers(s.cluster.Kafka()...),
+	s.client = s.connect()
+	return s
+}
+
+// connect returns a client that knows only the brokers that are in service.
+func (s *securedSite) connect() *kgo.Client {
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.cluster.Kafka()[0]),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
 		kgo.SASL(plain.Auth{User: "admin", Pass: "secret"}.AsMechanism()))
 	s.must(err)
-	t.Cleanup(s.client.Close)
-	return s
+	s.Cleanup(client.Close)
+	return client
 }
 
 func (s *securedSite) must(err error) {
@@ -216,9 +221,6 @@ func (b *tab) visitAll(state string, pages pageTexts, note string) {
 		shown, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
 		b.t.Logf("%s: %s took %v", state, path, time.Since(began).Round(time.Millisecond))
 		text := evaluate[string](b, "document.querySelector('#main').innerText")
-		if state == "two-down" {
-			b.t.Logf("TEXT %.900q", text)
-		} // DEBUG
 		if rawError.MatchString(text) {
 			b.t.Errorf("%s: %s shows a library's error: %.600q", state, path, text)
 		}
@@ -284,6 +286,7 @@ func TestEveryPageDuringOutages(t *testing.T) {
 		"topics": "under-replicated", "flow": "under-replicated", "connectors/search": "search", "profiles": "Profiles",
 	})
 	s.api.Await("admin GET /topics", "under-replicated")
+	s.client = s.connect()
 	s.produce("payroll", 300)
 	b.visitAll("one-down", oneDown, "Broker 2 ("+addresses[1]+") is down.")
 	b.visit("overview")
@@ -295,19 +298,28 @@ func TestEveryPageDuringOutages(t *testing.T) {
 
 	s.cluster.Kill(3)
 	twoDown := oneDown.with(pageTexts{
-		"overview": "on 1 of 3 brokers", "topics": "no leader", "flow": "offline", "groups": "coordinator unavailable",
-		"groups/billing": "coordinator unavailable", "topics/orders": "orders", "nodes": "quorum is unknown",
-		"balance": "Balance", "backups": "backups is unknown", "activity": "No leader responds for partition 1 of the topic audit",
-		"jobs": "The list may be incomplete", "groups/payroll-export": "Committed",
-		"schemas": "Schema Registry", "connectors": "Connectors", "sql": "SQL",
+		"overview": "Broken: ", "topics": "2 partitions have no leader", "flow": "CSAS_LARGE_1", "access": "super user",
+		"groups": "coordinator unavailable", "groups/billing": "The table has its last known offsets.",
+		"topics/orders": "Cannot read partitions 1, 2", "topics/orders/partitions": "Reassignments are not shown",
+		"nodes": "quorum is unknown", "balance": "The balance is unknown", "backups": "backups is unknown",
+		"activity": "No leader responds for partition 1 of the topic audit", "jobs": "The list may be incomplete",
+		"connectors/search": "The offsets are unknown: the service has not responded",
 	})
 	b.visitAll("two-down", twoDown, "Brokers 2 ("+addresses[1]+")")
 	s.api.Expect("admin GET /balancer/moldau/status", "503", "no active controller")
-	b.visit("activity")
-	b.see("retention.ms=3600000")
+	for page, text := range map[string]string{
+		"activity": "retention.ms=3600000", "overview": "on 1 of 3 brokers", "topics/orders": "10 found",
+	} {
+		b.visit(strings.Split(page, "/")...)
+		b.see(text)
+	}
 	b.visit("nodes")
 	b.until("two red brokers", `document.querySelectorAll('[aria-label=Brokers] .dot.bad').length === 2`)
 	s.checkRestrictedUser()
+	for _, path := range []string{"/connect/connectors/search/config", "/registry/subjects/payroll-value/versions"} {
+		s.api.Expect("billing GET "+path, "403", "")
+		s.api.Expect("stranger GET "+path, "401", "")
+	}
 
 	s.must(s.cluster.Node(2).Signal(syscall.SIGCONT))
 	s.must(s.cluster.Restart(3))

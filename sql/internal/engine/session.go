@@ -218,10 +218,22 @@ func (s *Session) audit(ctx context.Context, change string) {
 // latest returns the state after the commands that the cluster holds, or the current state if the
 // cluster does not respond.
 func (e *Engine) latest(ctx context.Context) *state {
+	if ctx.Value(caughtUpKey{}) != nil {
+		return e.state.Load()
+	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	_ = e.log.CatchUp(ctx) // an outdated catalog is more useful than an error
 	return e.state.Load()
+}
+
+type caughtUpKey struct{}
+
+// CatchUpOnce waits for the latest commands, and returns a context whose statements do not wait again. During an
+// outage, each of them would take catchUpTimeout.
+func (e *Engine) CatchUpOnce(ctx context.Context) context.Context {
+	e.latest(ctx)
+	return context.WithValue(ctx, caughtUpKey{}, true)
 }
 
 // withState calls f with the current state. If f rejects the statement, another server may just have

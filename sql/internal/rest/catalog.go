@@ -13,7 +13,7 @@ import (
 // catalog returns the names for completion, and the graph of sources and queries. The parameter masked
 // is as in entity.Script; the errors of queries can quote records.
 func (a *api) catalog(w http.ResponseWriter, r *http.Request) error {
-	ctx := engine.WithMasked(r.Context(), r.URL.Query()["masked"])
+	ctx := engine.WithMasked(a.engine.CatchUpOnce(r.Context()), r.URL.Query()["masked"])
 	sources, err := a.engine.Sources(ctx)
 	if err != nil {
 		return err

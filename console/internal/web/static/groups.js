@@ -66,7 +66,8 @@ function groupOverview(c, name) {
     h('p', { class: 'summary' }, h('span', { class: 'tag' }, g.state), ' ', g.type ? [h('span', { class: 'tag' }, `Type: ${g.type}`), ' '] : null,
       g.error ? null : h('span', { class: 'tag' }, count(g.members.length, 'member')),
       ' ', h('span', { class: 'nowrap' }, g.lag < 0 ? 'Lag: unknown' : [`Lag: ${count(g.lag, 'message')}, `, lagBadge(g)])),
-    g.error ? h('p', { class: 'note bad wrap' }, g.error) : null,
+    g.error ? h('p', { class: 'note bad wrap' }, `The group cannot be read: ${g.error}. `,
+      g.offsets.length > 0 && 'The table has its last known offsets.') : null,
     g.behind.ms > lagWarningMs ? h('div', { class: 'note' }, `The group is ${timeLag(g.behind)} behind and ${g.pace}.`) : null,
     g.queue ? queueSummary(c, g, g.queue) : null,
     g.partial ? h('p', { class: 'muted' }, 'The lag covers only the topics that you may describe.')
@@ -111,15 +112,16 @@ function offsetTable(c, g) {
     { text: 'End offset', class: 'num hide-s' }, { text: 'Lag (messages)', class: 'num' }, { text: 'Lag (time)', class: 'num' },
   ], g.offsets.map((o) => {
     const member = g.members.find((m) => m.id === o.member), committed = o.committed >= 0;
-    const consumer = member ? [member.client, ' ', h('small', null, member.host)] : h('small', null, 'unassigned');
+    const consumer = member ? [member.client, ' ', h('small', null, member.host)]
+      : h('small', null, g.error ? 'unknown' : 'unassigned');
     return [
       h('a', { href: link(c, 'topics', o.topic), class: 'wrap' }, breakable(o.topic)),
       String(o.partition),
       share ? number(o.inFlight?.acquired ?? -1) : consumer,
       committed ? offset(o.committed) : h('small', null, 'none'),
       offset(o.unknown ? -1 : o.end),
-      messageCount(o.unknown ? -1 : o.lag, !committed),
-      committed && !o.unknown ? lagBadge(o) : '',
+      messageCount(o.unknown || g.error ? -1 : o.lag, !committed),
+      committed && !o.unknown && !g.error ? lagBadge(o) : '',
     ];
   }), { label: 'Offsets' });
 }

@@ -44,7 +44,7 @@ export function show(c) {
     return { isEmpty: !jobs.length, omitted, problem };
   };
   const { box } = poll(c, load, ({ isEmpty, omitted, problem }) => [
-    problem && h('p', { class: 'note bad', role: 'alert' }, `The list may be incomplete: ${problem}`),
+    problem && h('p', { class: 'note unknown wrap', role: 'alert' }, `The list may be incomplete: ${problem}`),
     omitted > 0 && h('p', { class: 'note' }, `Dismiss some jobs to see ${count(omitted, 'older job')}.`),
     isEmpty && !problem && empty('No jobs. Start an import or a redrive on the Messages tab of a topic.'),
   ], pollMs);

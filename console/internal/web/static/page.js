@@ -69,9 +69,9 @@ export function poll(c, load, view, intervalMs = 5000, onError = errorView) {
     clearTimeout(timer);
     try {
       const data = await load().finally(afterClick);
-      /** @type {{counting?: unknown, stale?: unknown, verdict?: unknown}} */
+      /** @type {{counting?: unknown, checking?: unknown, stale?: unknown, verdict?: unknown}} */
       const status = data;
-      counting = status.counting === true;
+      counting = status.counting === true || status.checking === true;
       const json = JSON.stringify(data);
       const warn = status.stale === true && !status.verdict && onError === errorView;
       const note = warn && h('div', { class: 'note bad', role: 'alert' },
@@ -92,6 +92,9 @@ export function poll(c, load, view, intervalMs = 5000, onError = errorView) {
   return { box, refresh };
 }
 
+/** @type {Record<number, string | undefined>} */
+const errorTitles = { 403: 'Access denied', 404: 'Not found', 501: 'Not configured', 503: 'Unavailable' };
+
 /**
  * Shows an error, with a button to retry.
  * @param {unknown} err
@@ -99,7 +102,7 @@ export function poll(c, load, view, intervalMs = 5000, onError = errorView) {
  */
 export function errorView(err, retry) {
   const status = err instanceof ApiError ? err.status : -1;
-  const title = status === 403 ? 'Access denied' : status === 404 ? 'Not found' : status === 501 ? 'Not configured' : 'Request failed';
+  const title = errorTitles[status] ?? 'Request failed';
   const text = errorMessage(err).replace(/^(?!http)./, (first) => first.toUpperCase());
   return h('div', { class: 'card state', role: 'alert' }, h('h1', null, title), h('p', null, text), button('Retry', retry));
 }

@@ -34,7 +34,9 @@ export function show(c) {
     if (tools.dataset.internal !== String(t.internal)) render(tools, t.internal ? internalActions(c, path) : actions(c, name, path));
     tools.dataset.internal = String(t.internal);
     return [
-      tag(count(t.partitions.length, 'partition')), ' ', tag(`replication factor ${t.replicas}`), ' ', tag(`${messageCount(t.records, t.atMost)} ${t.records === 1 ? 'message' : 'messages'}`), ' ',
+      tag(count(t.partitions.length, 'partition')), ' ', tag(`replication factor ${t.replicas}`), ' ',
+      tag(t.records === -1 ? 'message count unknown'
+        : `${messageCount(t.records, t.atMost)} ${t.records === 1 ? 'message' : 'messages'}`), ' ',
       t.bytes > 0 ? [tag(`${bytes(t.bytes)} on disk`), ' '] : null, t.remoteBytes ? [tag(`${bytes(t.remoteBytes)} in the store`), ' '] : null,
       t.internal ? [h('span', { class: 'tag on' }, 'internal'), ' '] : null,
       t.trouble ? h('span', { class: 'tag bad' }, t.trouble) : null,
@@ -114,7 +116,7 @@ function reassignmentProgress(c, path) {
         run?.slowed ? `Slowed: ${run.slowed}. ` : null,
         h('progress', { max: 1, value: total ? copied / total : 0, 'aria-label': 'Reassignment progress' }), failure),
       c.may('cluster:alter') && asyncButton('Cancel reassignment', cancel));
-  }, 2000);
+  }, 2000, (err) => h('p', { class: 'note unknown wrap' }, 'Reassignments are not shown: ', errorMessage(err)));
   return reassignments.box;
 }
 
