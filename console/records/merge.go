@@ -145,6 +145,7 @@ func (m *merger) read(ctx context.Context, c *cursor) {
 	account := m.Memory.Open(budget.Buffers)
 	got, err := m.fetchCharged(ctx, c.Range, c.bytes, account)
 	m.turn <- struct{}{}
+	m.working <- struct{}{} // the report of an export keeps a CPU busy, which a probe would blame on the broker
 	if err != nil {
 		m.giveUp(ctx, c.Partition, err)
 		c.To = c.From
@@ -153,6 +154,7 @@ func (m *merger) read(ctx context.Context, c *cursor) {
 	} else {
 		m.add(c, got)
 	}
+	<-m.working
 	<-m.turn
 	account.Close()
 	m.throttle(ctx, got.bytes, c.From < c.To)

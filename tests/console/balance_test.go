@@ -1,6 +1,7 @@
 package console
 
 import (
+	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -49,7 +50,7 @@ func TestBalance(t *testing.T) {
 	b.see("than its even share")
 	b.screenshot("balance")
 	o := colleague{b: b}
-	const status, execute = "/balancer/moldau/status", "POST /balancer/moldau/execute {}"
+	const status = "/balancer/moldau/status"
 	isRunning := o.finds(status, `"progress":{`)
 	b.press("Execute plan")
 	b.see("The balancer updates the plan")
@@ -70,11 +71,20 @@ func TestBalance(t *testing.T) {
 			}
 			wait.Contains(b.t, waitTimeout, "false", func() string { return fmt.Sprint(isRunning("")) })
 		}
+		execute := func(string) {
+			_, body := o.call("GET "+status, "")
+			var shown struct{ Kind json.RawMessage }
+			err := json.Unmarshal([]byte(body), &shown)
+			if err != nil {
+				b.t.Fatal(err)
+			}
+			o.does(`POST /balancer/moldau/execute {"kind":` + string(shown.Kind) + "}")("")
+		}
 		b.t = t
 		b.tryWrites([]writeCase{{
 			name: "execute", routes: []string{"POST /balancer/moldau/execute"}, submit: "Execute",
 			open: o.opens(idle, "balance", "Execute plan"), applied: isRunning,
-			interfere: o.does(execute), conflict: "ongoing execution", isShared: true,
+			interfere: execute, conflict: "ongoing execution", isShared: true,
 		}})
 	})
 }

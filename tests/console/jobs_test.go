@@ -125,6 +125,9 @@ func TestRedriveRemembers(t *testing.T) {
 	})
 }
 
+// smallSteps makes an import into a topic slow enough to interrupt it.
+const smallSteps = "--config max.message.bytes=70000"
+
 func csvOf(values []string) string { return "value\n" + strings.Join(values, "\n") }
 
 // The console is killed during an import and a redrive, and another console continues both.
@@ -135,7 +138,7 @@ func TestJobsSurviveTheirConsole(t *testing.T) {
 	l := newLedger(t, brokers, first.URL)
 	other := newLedger(t, brokers, node.Service(t, "console", brokers, quickConsole()...))
 	l.create("a", "a.dlq")
-	l.command("topic create rows --partitions 3", "")
+	l.command("topic create rows --partitions 3 "+smallSteps, "")
 	l.letters("a.dlq", "a", numbers(0, 1000))
 	const redrive, upload = "/topics/a.dlq/jobs/r", "/topics/rows/jobs/i"
 	l.post("/topics/a.dlq/redrive?job=r", `{"rate":10}`)
@@ -201,6 +204,24 @@ func TestJobsOfLimitedUsers(t *testing.T) {
 	c.Expect("mover POST /topics/keyed/import?job=i&continue=1 "+fmt.Sprintf(file, "d"), "200", "")
 	c.Await("mover GET /topics/keyed/jobs/i", `"state":"done"`)
 	l.expectOnce("keyed", kgo.ReadUncommitted(), numbers(0, 5))
+
+	// A rejection late in a step leaves gaps between the rows of several partitions, which the progress must list.
+	l.command("topic create keyed-large --partitions 3 --config cleanup.policy=compact", "")
+	l.must(cluster.CreateACLs(t.Context(), []acl.Rule{
+		rule(acl.Read, acl.Group, "keyed-large.", acl.Allow),
+		rule(acl.Write, acl.TransactionalID, "keyed-large.", acl.Allow),
+	}))
+	c.Await("mover POST /topics/keyed-large/import?dry=1 key,value\na,0", `"notStored":""`)
+	lines := []string{"key,value"}
+	for _, n := range numbers(0, 2*job.StepRecordsMax) {
+		lines = append(lines, n+","+n)
+	}
+	large := strings.Join(lines, "\n")
+	c.Expect("mover POST /topics/keyed-large/import?job=i "+strings.Replace(large, "\n9500,", "\n,", 1), "200", "")
+	c.Await("mover GET /topics/keyed-large/jobs/i", "rejects line 9502")
+	c.Expect("mover POST /topics/keyed-large/import?job=i&continue=1 "+large, "200", "")
+	c.Await("mover GET /topics/keyed-large/jobs/i", `"state":"done"`)
+	l.expectOnce("keyed-large", kgo.ReadUncommitted(), numbers(0, 2*job.StepRecordsMax))
 
 	c.Expect("root GET /jobs", "200", `"jobs":[]`)
 	c.Expect("root GET /topics/keyed/jobs/i", "404", "")

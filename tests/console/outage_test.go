@@ -276,6 +276,7 @@ func TestEveryPageDuringOutages(t *testing.T) {
 	b.visit("activity")
 	b.see("ssl.key.password=(hidden)")
 	b.checkChartColors()
+	b.see("up to 92 messages") // with a transaction marker, and without the topics of the services
 	b.checkProfileWords()
 	s.checkRestrictedUser()
 

@@ -227,7 +227,12 @@ func (o colleague) groupCases() []writeCase {
 		wait.Contains(o.b.t, waitTimeout, "true", func() string { return fmt.Sprint(isListed(name)) })
 	}
 	const state = "/group/state?name=NAME"
-	shift := o.opens(group, "groups/NAME", "Reset offsets", "Reset to", "by", "Number of messages", "1")
+	choose := o.opens(group, "groups/NAME", "Reset offsets", "Reset to", "by")
+	shift := func(b *tab, name string) {
+		choose(b, name)
+		b.see("Enter a number.") // an empty field is not 0
+		b.fill("Number of messages", "1")
+	}
 	return []writeCase{{
 		name: "shift", routes: []string{"POST /group/offsets"}, submit: "Reset offsets",
 		open:    then(shift, shows("1 message will be skipped")),

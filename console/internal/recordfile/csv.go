@@ -139,6 +139,8 @@ func entryOf(columns map[string]int, row []string) (Entry, error) {
 	cell := func(name string) string { return unguard(raw(name), has(formGuarded)) }
 	part := func(name string) (*string, string) {
 		switch text := cell(name); {
+		case len(forms) == 0 && text != "": // the usual case needs none of the lookups below
+			return &text, ""
 		case has(name + ":binary"):
 			return nil, text
 		case has(name+":schema") && has(checksumForm(name, text)):

@@ -15,9 +15,13 @@ import (
 // The client's limit on a batch must admit the largest record of any topic. A job therefore limits its batches
 // by the number of bytes that it hands to the client at a time.
 const (
-	StepRecordsMax = 1000
+	StepRecordsMax = 10_000
 	StepBytesMax   = 1_000_000
 )
+
+// roundRecordsMax limits the records that are in flight together. A rejection can leave a gap after each of them, and
+// the progress must still fit into a note.
+const roundRecordsMax = 1000
 
 // Limits knows which records topics reject, as far as the user may read their configuration.
 type Limits struct {

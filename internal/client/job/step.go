@@ -62,7 +62,7 @@ func step[T fmt.Stringer](s *Session, items []Item[T], acked func([]T) ([]Note, 
 	}
 	before := s.Clone()
 	result := outcome[T]{session: s}
-	result.produce(items)
+	result.produceInRounds(items, roundRecordsMax)
 	var notes []Note
 	var err error
 	if s.Lock == "" || result.unknown == nil {
@@ -159,9 +159,14 @@ func (o *outcome[T]) produce(items []Item[T]) {
 			o.rejection = fmt.Errorf("topic %s rejects %s: %w", item.Topic, item.Source, err)
 		}
 	}
-	for half := range slices.Chunk(again, (len(items)+1)/2) {
+	o.produceInRounds(again, (len(items)+1)/2)
+}
+
+// produceInRounds stops after the first round that fails.
+func (o *outcome[T]) produceInRounds(items []Item[T], size int) {
+	for round := range slices.Chunk(items, size) {
 		if o.rejection == nil && o.unknown == nil {
-			o.produce(half)
+			o.produce(round)
 		}
 	}
 }

@@ -18,7 +18,8 @@ const headerBytes = 61
 //	record: length | attributes | timestamp 0 | offset 0 | key | value | headers
 func Plain(r *kgo.Record) int {
 	const fixed = 3
-	varint := func(n int) int { return len(binary.AppendVarint(nil, int64(n))) }
+	var scratch [binary.MaxVarintLen64]byte
+	varint := func(n int) int { return binary.PutVarint(scratch[:], int64(n)) }
 	field := func(b []byte) int {
 		if b == nil {
 			return varint(-1)
