@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/timeout"
 )
 
 // nextBrokerDelay is how long a check of a caller waits for a broker before it also asks the next one.
@@ -32,8 +33,6 @@ func askAnyBroker[Request any, Response kmsg.Response, P interface {
 	for _, broker := range slices.Concat(client.DiscoveredBrokers(), client.SeedBrokers()) {
 		targets = append(targets, broker)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	results, pending := make(chan result, len(targets)), 0
 	timer := on.NewTimer(nextBrokerDelay)
 	defer timer.Stop()
@@ -41,6 +40,9 @@ func askAnyBroker[Request any, Response kmsg.Response, P interface {
 		if len(targets) > 0 {
 			to, own := targets[0], *req // a client sets the version of its request
 			go func() {
+				// A cancellation would close the connection, and the client would repeat the writes that share it.
+				ctx, cancel := timeout.Context(context.WithoutCancel(ctx), on, 2*callerTimeout)
+				defer cancel()
 				resp, err := P(&own).RequestWith(ctx, to)
 				results <- result{resp, err}
 			}()

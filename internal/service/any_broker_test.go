@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/service"
 )
 
-// A client here waits longer for the frozen broker than the test does, so only another broker can end a check.
+// The clients here do not give up on the frozen broker, so only another broker can make a check succeed.
 func TestChecksPassAFrozenBroker(t *testing.T) {
 	t.Parallel()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "ann", "secret"))
@@ -46,7 +46,8 @@ func TestChecksPassAFrozenBroker(t *testing.T) {
 	}
 	life, kill := context.WithTimeout(t.Context(), time.Minute)
 	defer kill()
-	url, stop := startOn(life, t, cluster, def, fmt.Sprint("bootstrap.servers=", frozen.Addr(), ",", cluster.ListenAddrs()[0]),
+	seeds := fmt.Sprint("bootstrap.servers=", frozen.Addr(), ",", cluster.ListenAddrs()[0])
+	url, stop := startOn(life, t, cluster, def, seeds,
 		"authentication.method=BASIC", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
 		`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required `+
 			`username="ann" password="secret";`)

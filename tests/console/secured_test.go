@@ -51,7 +51,8 @@ func TestSecuredConsole(t *testing.T) {
 	b.until("the repair", `!document.body.innerText.includes('Retention is paused')`)
 
 	b.visit("access")
-	b.until("the super user", `[...document.querySelectorAll('tr')].some((e) => /^admin.*super user/.test(e.textContent))`)
+	b.until("the super user", `[...document.querySelectorAll('tr')]
+		.some((e) => /^admin.*super user/.test(e.textContent))`)
 	b.press("Create user")
 	b.fill("Username", "*")
 	b.press("Create")

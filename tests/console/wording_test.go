@@ -56,7 +56,8 @@ func (b *tab) checkChartColors() {
 	b.until("a service in two charts", `['cpu', 'memory'].every((id) => (
 		document.querySelectorAll('[data-chart=' + id + '] .legend a').length > 3))`)
 	charts := evaluate[[][][2]string](b, `[...document.querySelectorAll('[data-chart]')].map((chart) => (
-		[...chart.querySelectorAll('.legend a')].map((a) => [a.text, getComputedStyle(a.previousSibling).backgroundColor])))`)
+		[...chart.querySelectorAll('.legend a')]
+			.map((a) => [a.text, getComputedStyle(a.previousSibling).backgroundColor])))`)
 	colors, names := map[string]string{}, map[string]string{}
 	for _, lines := range charts {
 		for i, line := range lines {

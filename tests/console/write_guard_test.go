@@ -39,7 +39,7 @@ func TestEveryWriteHasCase(t *testing.T) {
 		"POST /backups/verify":             addsOnly,
 		"DELETE /topics/*/moves":           "it has no dialog, and leaves each partition with its replicas",
 		"POST /balancer/moldau/stop":       "it has no dialog, and TestBalance clicks it twice",
-		"PUT /registry/config/*":           "it has no dialog or button, and TestResultsFollowTheirInputs has its conflict",
+		"PUT /registry/config/*":           "it has no button, and TestResultsFollowTheirInputs has its conflict",
 		"PUT /connect/connectors/*/config": "no page sends it",
 	}
 	normalize := func(text string) string {

@@ -9,7 +9,8 @@ import { time } from './format.js';
 const entriesMax = 50, charactersMax = 20_000;
 
 /** Any property of a connector and any variable can be a secret, whatever its name. */
-export const mayHaveSecret = /\bconnector\b|\bdefine\b|:\/\/|passw|passphrase|pwd|secret|token|credential|authorization|jaas|user\.info|(api|access|private|account|keystore|ssl)[-_. ]?key/i;
+const mayHaveSecret = /\bconnector\b|\bdefine\b|:\/\/|passw|passphrase|pwd|secret|token|credential|authorization|jaas|user\.info|(api|access|private|account|keystore|ssl)[-_. ]?key/i;
+export { mayHaveSecret };
 
 /** @param {Context} c */
 const storageKey = (c) => 'moldau.sql.history' + JSON.stringify([base, c.cluster, c.user]);

@@ -59,7 +59,8 @@ function editor(c) {
   };
   return h('div', { class: 'sql' },
     h('div', null, input.element,
-      h('div', { class: 'tools' }, action, session.start, button('History', () => showHistory(c, input.append)), status),
+      h('div', { class: 'tools' }, action, session.start,
+        button('History', () => showHistory(c, input.append)), status),
       session.list, results),
     h('aside', { 'aria-label': 'Streams, tables and topics' }, poll(c, load, (sources) => sourceList(sources, insert)).box, topicList(c, input)));
 }
