@@ -169,10 +169,10 @@ func changeSettings(r *request, of admin.ConfigResource) (result any, err error)
 	if err != nil {
 		return nil, err
 	}
+	r.noteValues(of, params.alter()) // the defaults of all brokers list only the properties that are set
 	if of.Type == kmsg.ConfigResourceTypeBroker && r.confirms("all-brokers") {
 		of.Name, r.about = "", "defaults"
 	}
-	r.noteValues(of, params.alter())
 	dry := r.URL.Query().Get("dry") != ""
 	if err := r.admin().EditConfigs(r.Context(), of, params.alter(), dry); err != nil || !dry {
 		return nil, err

@@ -84,7 +84,7 @@ func TestBalance(t *testing.T) {
 		b.tryWrites([]writeCase{{
 			name: "execute", routes: []string{"POST /balancer/moldau/execute"}, submit: "Execute",
 			open: o.opens(idle, "balance", "Execute plan"), applied: isRunning,
-			interfere: execute, conflict: "ongoing execution", isShared: true,
+			interfere: execute, conflict: "review the new plan", isShared: true,
 		}})
 	})
 }

@@ -47,9 +47,9 @@ func TestJobsPage(t *testing.T) {
 	b.click("Continue")
 	b.see("Running")
 	b.visit("groups")
-	b.see("0 groups (2 internal hidden)")
+	b.see("0 groups (1 internal hidden)")
 	b.until("show them", `(document.querySelector('#main [type=checkbox]').click(), true)`)
-	b.see("orders.dlq.moldau-redrive")
+	b.see("orders.dlq.moldau-job.")
 
 	const rows = 200_000
 	b.visit("topics", "rows")

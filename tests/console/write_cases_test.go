@@ -37,6 +37,7 @@ type writeCase struct {
 const watchWrites = `(() => {
 	const original = window.fetch;
 	Object.assign(window, {writes: [], pending: 0, loses: false});
+	addEventListener('replayed', () => (window.replayed = true));
 	window.fetch = async (url, init) => {
 		const id = init?.headers?.['Idempotency-Key'];
 		if (!id) return original(url, init);
@@ -102,7 +103,7 @@ func (b *tab) tryRetry(c writeCase) {
 	b.click(c.submit)
 	b.see("will not be applied twice")
 	b.click(c.submit)
-	b.see("The previous attempt had succeeded")
+	b.until("the first response", "window.replayed") // the action's own notification can replace the one about that
 	b.awaitApplied(c, name)
 	b.checkWrites(c)
 }

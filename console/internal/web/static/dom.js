@@ -176,7 +176,11 @@ export function dialog(title, content, { wide = false, to } = {}) {
     if (!hasInput || question.isConnected) return; // A second Back leaves.
     event.preventDefault();
     history.pushState(null, '', page); // The address has already changed.
-    ask(() => history.back());
+    ask(() => {
+      question.remove(); // A second click would go back further.
+      close();
+      history.back();
+    });
   });
   d.addEventListener('cancel', (event) => {
     if (!hasInput || event.target !== d) return; // A file input also has a cancel event.
