@@ -53,14 +53,15 @@ func (b *Broker) controllerTimeoutLoop() {
 	for again := s.initial; b.cfg.Clock.Sleep(again, b.stop); {
 		lastResponse, now, away := max(b.uplink.Contact().Answered, began), b.cfg.Clock.Mono(), false
 		if away, again = s.check(lastResponse, now); away && b.manager.Load().Image().NumBrokers() > 1 {
-			b.sendClientsAway(now.Sub(lastResponse))
+			connections := b.server.Load().SendAway()
+			b.cfg.Events.Emit(ClientsSentAway{Connections: connections, Silence: now.Sub(lastResponse)})
 		}
 	}
 }
 
-// sendClientsAway closes the client connections after the given time without a controller.
-func (b *Broker) sendClientsAway(silence time.Duration) {
-	b.cfg.Events.Emit(ClientsSentAway{Connections: b.server.Load().SendAway(), Silence: silence})
+// onCutOff closes the client connections of a broker that is cut off after the given time without a controller.
+func (b *Broker) onCutOff(silence time.Duration) {
+	b.cfg.Events.Emit(ClientsSentAway{Connections: b.server.Load().CutOff(), Silence: silence})
 }
 
 // ClientsSentAway reports that no controller has responded for some time, and that the broker

@@ -27,7 +27,7 @@ func (b *Broker) newProber() *prober.Prober {
 		Disks:         b.disks,
 		Demotable:     func(img *metaimage.Image) bool { return config.ResolveDemotion(b.layers(img, "")) },
 		OnUnreachable: func(broker int32) { b.courier.Abort(broker) },
-		OnCutOff:      b.sendClientsAway,
+		OnCutOff:      b.onCutOff,
 	})
 }
 

@@ -11,6 +11,9 @@ const (
 	// drainTimeout is how long a draining connection waits for its responses. Some never complete,
 	// such as acks=all on a former leader.
 	drainTimeout = 3 * time.Second
+	// cutOffDrainTimeout applies instead on a broker that is cut off. Its followers have been gone for a second, so
+	// a write that still waits for them will not complete, and its client should look for the new leader.
+	cutOffDrainTimeout = 250 * time.Millisecond
 	// lingerTime is how long a draining connection is read from after its last response.
 	lingerTime = 100 * time.Millisecond
 )
@@ -24,8 +27,13 @@ var errDrained = errors.New("connection closed by the broker so that the client 
 //
 // A connection that is still in its handshake stays open. Clients take its end for wrong security
 // settings, and franz-go does not retry then.
-func (s *Server) SendAway() (clients int) {
-	s.drainDeadline.Store(int64(s.cfg.Clock.Mono().Add(drainTimeout)))
+func (s *Server) SendAway() (clients int) { return s.sendAway(drainTimeout) }
+
+// CutOff is like SendAway, for a broker that has probably lost its leaderships.
+func (s *Server) CutOff() (clients int) { return s.sendAway(cutOffDrainTimeout) }
+
+func (s *Server) sendAway(timeout time.Duration) (clients int) {
+	s.drainDeadline.Store(int64(s.cfg.Clock.Mono().Add(timeout)))
 	for _, c := range s.open() {
 		if c.overlaps.Load() || !c.greeted.Load() {
 			continue

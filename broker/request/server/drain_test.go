@@ -65,6 +65,18 @@ func TestDrainTimesOut(t *testing.T) {
 	})
 }
 
+func TestCutOffBrokerDoesNotWaitForFollowers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, c := sentAway(t)
+		began := time.Now()
+		r.srv.CutOff()
+		awaitEOF(t, c)
+		if took := time.Since(began); took < cutOffDrainTimeout || took > cutOffDrainTimeout+janitorEvery {
+			t.Errorf("it took %s of virtual time", took)
+		}
+	})
+}
+
 func TestHandshakeIsNotDrained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 64<<20)
