@@ -73,13 +73,24 @@ type hostEntry struct {
 	allow, deny uint32
 }
 
+// unlinked is the link of a prefix that has just been inserted.
+const unlinked = -2
+
+// link corrects the links after insertions and removals. It does not read the name of a prefix that stays without a
+// link, which is most of the cost. A prefix can gain a link only if its predecessor is new or has a link.
 func link(list []prefix) {
+	mayGain := false
 	for i := range list {
+		before := list[i].shorter
+		if before == -1 && !mayGain {
+			continue
+		}
 		at := i - 1
 		for at >= 0 && !strings.HasPrefix(list[i].name, list[at].name) {
 			at = list[at].shorter
 		}
 		list[i].shorter = at
+		mayGain = before == unlinked || at >= 0
 	}
 }
 

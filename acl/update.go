@@ -147,7 +147,7 @@ func (g *grants) changePrefixes(changes []change, compile func([]*Rule) *entries
 			old = old[1:]
 		}
 		if e = e.with(own, compile); e != nil {
-			merged = append(merged, prefix{name: name, entries: e})
+			merged = append(merged, prefix{name: name, shorter: unlinked, entries: e})
 		}
 	}
 	g.prefixes = append(merged, old...)

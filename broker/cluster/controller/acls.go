@@ -18,25 +18,18 @@ func (m *Machine) createACLs(req *kmsg.CreateACLsRequest) ([]metarecord.Record, 
 	if len(req.Creations) > aclChangesMax {
 		return nil, ErrorReply(req, kafka.ErrInvalidRequest, "A request may contain at most 1,000 ACLs.")
 	}
-	names := map[string]bool{}
-	for _, c := range req.Creations {
-		names[c.ResourceName] = true
-	}
-	there := make(map[acl.Rule]bool)
-	for _, e := range m.img.AccessControlEntries() {
-		if names[e.ResourceName] {
-			there[metaimage.RuleOf(e)] = true
-		}
-	}
-	reply := kmsg.NewPtrCreateACLsResponse()
-	var records []metarecord.Record
-	made := make(map[kafka.UUID]bool)
-	for i := range req.Creations {
-		c := &req.Creations[i]
-		rule := acl.Rule{
+	rules := make([]acl.Rule, len(req.Creations))
+	for i, c := range req.Creations {
+		rules[i] = acl.Rule{
 			Resource: acl.ResourceType(c.ResourceType), Name: c.ResourceName, Pattern: acl.Pattern(c.ResourcePatternType),
 			Principal: c.Principal, Host: c.Host, Operation: acl.Operation(c.Operation), Permission: acl.Permission(c.PermissionType),
 		}
+	}
+	there := m.aclHashes.existing(m.img, rules)
+	reply := kmsg.NewPtrCreateACLsResponse()
+	var records []metarecord.Record
+	made := make(map[kafka.UUID]bool)
+	for _, rule := range rules {
 		res := kmsg.NewCreateACLsResponseResult()
 		if err := rule.Check(); err != nil {
 			text := err.Error()

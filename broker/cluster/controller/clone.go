@@ -14,6 +14,7 @@ import (
 func (m *Machine) Clone() *Machine {
 	c := *m
 	c.sessions.list = slices.Clone(m.sessions.list)
+	c.aclHashes = aclHashes{}
 	c.policies, c.policyImage = nil, nil
 	c.tokens.byHMAC, c.tokens.byRequester = nil, nil
 	return &c

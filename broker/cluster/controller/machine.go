@@ -56,6 +56,7 @@ type Machine struct {
 	// mutations tracks the controller mutation quota of clients and of the current request.
 	mutations mutations
 	tokens    tokens
+	aclHashes aclHashes
 	// tenants caches the tenants of the image that was used last.
 	tenants     *tenancy.Set
 	activeSince clock.Mono
