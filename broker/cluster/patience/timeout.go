@@ -4,6 +4,7 @@
 package patience
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/moldau/moldau/clock"
@@ -12,7 +13,7 @@ import (
 const (
 	// margin is how many times longer the timeout is than what it must cover.
 	margin = 2
-	// pairWithin is the longest time between two slow samples that lengthen the timeout.
+	// pairWithin is the default of Timeout.PairWithin.
 	pairWithin = 10 * time.Second
 	// A lengthened timeout stays for holdFactor times its length. It then shortens by one second in each
 	// shortenDivisor seconds.
@@ -23,6 +24,8 @@ const (
 // Timeout is Min until something shows that Min is too short. It never exceeds Max, unless Min does.
 type Timeout struct {
 	Min, Max time.Duration
+	// PairWithin is the longest time between two slow samples that lengthen the timeout. Zero selects the default.
+	PairWithin time.Duration
 
 	raised   time.Duration
 	raisedAt clock.Mono
@@ -51,7 +54,7 @@ func (t *Timeout) Observe(now clock.Mono, took time.Duration) {
 	if margin*took <= t.Min || took > t.Max {
 		return
 	}
-	if now.Sub(t.sampleAt) <= pairWithin {
+	if now.Sub(t.sampleAt) <= cmp.Or(t.PairWithin, pairWithin) {
 		t.Needed(now, min(took, t.sample))
 	}
 	t.Suspect(now, took)

@@ -157,7 +157,8 @@ func (t *Transport) preVote(id raft.ServerID, args *raft.RequestPreVoteRequest, 
 		return nil // as if the voter had refused
 	}
 	target := raft.ServerAddress(id)
-	return t.canvass(id, func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+	request := func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) }
+	return t.canvass(id, &resp.Granted, request)
 }
 
 // call makes a call to a peer, and returns its duration.
@@ -169,10 +170,11 @@ func (t *Transport) call(id raft.ServerID, call func() error) (time.Duration, er
 	return took, err
 }
 
-// canvass makes a call that is part of an election. Later elections allow for its duration.
-func (t *Transport) canvass(id raft.ServerID, call func() error) error {
+// canvass makes a call that is part of an election. If it is granted, later elections allow for its duration.
+// A voter that returns from an outage gets late rejections, which say nothing about elections.
+func (t *Transport) canvass(id raft.ServerID, granted *bool, call func() error) error {
 	took, err := t.call(id, call)
-	if err == nil {
+	if err == nil && *granted {
 		t.watcher.update(func(now clock.Mono, w *vigil.Watch) { w.Canvassed(now, took) })
 	}
 	return err
@@ -185,7 +187,8 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 	req := *args // args is shared by the requests to all voters
 	req.LeadershipTransfer = true
 	t.watcher.update(func(now clock.Mono, w *vigil.Watch) { w.Election(now, req.Term) })
-	return t.report(id, t.canvass(id, func() error { return t.NetworkTransport.RequestVote(id, target, &req, resp) }))
+	request := func() error { return t.NetworkTransport.RequestVote(id, target, &req, resp) }
+	return t.report(id, t.canvass(id, &resp.Granted, request))
 }
 
 // AppendEntries sends entries or a heartbeat, and records the follower's progress.

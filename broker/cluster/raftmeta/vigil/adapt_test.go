@@ -49,6 +49,19 @@ func TestLeaderTimeoutFollowsTheGaps(t *testing.T) {
 	a.want(t, configured, configured)
 }
 
+func TestSeparateOutagesDoNotLengthenTheLeaderTimeout(t *testing.T) {
+	a := newAdapting()
+	for range 2 {
+		for range 100 {
+			a.pass(50 * time.Millisecond)
+			a.Heard(a.now, "a", 1)
+		}
+		a.pass(time.Second)
+		a.Heard(a.now, "a", 1)
+		a.want(t, configured, configured)
+	}
+}
+
 func TestElectionsWithoutAWinnerGetMoreTime(t *testing.T) {
 	a := newAdapting()
 	a.Election(a.now, 2)

@@ -13,6 +13,10 @@ import (
 // second half, so that it detects any pause in them.
 const steps = 10
 
+// gapsWithin is the longest time between two gaps that show a slow link, where they recur with each round trip. Gaps
+// that are further apart are separate outages, and must not delay the next failover.
+const gapsWithin = 3 * time.Second
+
 // probationFactor is the number of election times in which the gaps between a new leader's messages become known.
 const probationFactor = 3
 
@@ -70,7 +74,9 @@ type agreement struct {
 // New returns a Watch. Until it sees a leader, it behaves as if the leader had exited.
 func New(cfg Config, now clock.Mono) *Watch {
 	limits := patience.Timeout{Min: cfg.Silence, Max: cfg.SilenceMax}
-	return &Watch{cfg: cfg, since: now, due: now, ended: true, gaps: limits, election: limits, timeout: cfg.Silence}
+	w := &Watch{cfg: cfg, since: now, due: now, ended: true, gaps: limits, election: limits, timeout: cfg.Silence}
+	w.gaps.PairWithin = gapsWithin
+	return w
 }
 
 // Heard records a message from the leader of a term, and reports whether the term is new. Messages
@@ -114,7 +120,7 @@ func (w *Watch) Election(now clock.Mono, term uint64) {
 	w.contested = term
 }
 
-// Canvassed records how long a voter took to respond to a request for a pre-vote or a vote. A response that comes after
+// Canvassed records how long a voter took to grant a pre-vote or a vote. A response that comes after
 // the election is ignored, because the election did not need it.
 func (w *Watch) Canvassed(now clock.Mono, took time.Duration) {
 	if now.Sub(w.since) >= took {
