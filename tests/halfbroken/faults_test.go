@@ -17,8 +17,9 @@ const (
 	detectionLimit = 8 * time.Second
 	// resumeLimit applies if small requests still succeed, so that only missing progress reveals the fault.
 	resumeLimit = 12 * time.Second
-	// slowMajorityLimit applies if a node dies, and the remaining majority includes a slow node.
-	slowMajorityLimit = 20 * time.Second
+	// slowMajorityLimit applies if a node dies, and the remaining majority includes a slow node. The election takes
+	// about fifteen round trips, and the demoted replica must then catch up.
+	slowMajorityLimit = 40 * time.Second
 	// noLimit applies to a fault of all nodes, which the cluster cannot route around.
 	noLimit time.Duration = 0
 )

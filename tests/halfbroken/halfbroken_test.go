@@ -109,7 +109,8 @@ func (s *site) endure(f fault) (began, ended time.Time) {
 		time.Sleep(*faultDuration / 2) // doctor must name the cause by then
 		s.expectFindings(f.finding(s))
 	}
-	time.Sleep(time.Until(began.Add(*faultDuration))) // the probes measure during the whole fault
+	duration := max(*faultDuration, f.limit+stallMin) // the repair must not help to meet the limit
+	time.Sleep(time.Until(began.Add(duration)))       // the probes measure during the whole fault
 	ended = time.Now()
 	if f.pattern != periodic && f.limit != noLimit {
 		s.expectCalm(marks)

@@ -157,3 +157,12 @@ func TestProbesDoNotClearAStuckLeader(t *testing.T) {
 		t.Errorf("the failures are %v", failures)
 	}
 }
+
+func TestHighLatencyExplainsAnUnstableBroker(t *testing.T) {
+	onePeer := slices.Values([]Latency{{Network: time.Second}})
+	for current, want := range map[Cause]Cause{NotSlow: NotSlow, Unstable: SlowNetwork} { //det:ok independent cases
+		if got := Slow(Latency{Network: time.Second}, onePeer, current); got != want {
+			t.Errorf("after %v: got %v, want %v", current, got, want)
+		}
+	}
+}

@@ -69,7 +69,8 @@ func Slow(own Latency, peers iter.Seq[Latency], current Cause) Cause {
 				figures = append(figures, p.Of(cause))
 			}
 		}
-		if len(figures) < comparedPeers && cause == current {
+		continues := cause == current || current == Unstable
+		if len(figures) < comparedPeers && continues {
 			return cause
 		}
 		if len(figures) >= comparedPeers && own.Of(cause) >= slowFactor*median(figures) {
