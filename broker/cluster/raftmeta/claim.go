@@ -27,9 +27,11 @@ const (
 	// claimGrace is how long a process that repeats its claim waits for more responses after the
 	// first. Raft sends nothing during that time, and another server may be down.
 	claimGrace = 25 * time.Millisecond
-	// claimPatienceMax limits how much longer a claim waits for its response after earlier rounds have failed. On a
-	// slow and secured link, the search for another process takes many round trips.
+	// claimPatienceMax limits how much longer a claim waits for its response. On a slow and secured link, the search
+	// for another process takes as long as the claim's own dial, which is five round trips.
 	claimPatienceMax = 8 * time.Second
+	// isolationMax is the limit up to which the permitted time without contact adapts. It covers a claim on that link.
+	isolationMax = isolationTimeouts * timeoutMax
 	// isolationTimeouts is the number of leader timeouts for which a process may have no contact
 	// with any server before it must repeat its claim. Followers have no contact during an
 	// election.
@@ -56,8 +58,8 @@ type claimState struct {
 	pauses      int           // number of pauses
 	lastContact clock.Mono    // when Raft last had contact with another server
 	lost        chan struct{} // signaled when the claim must be repeated
-	// rounds covers the duration of a call and of a repeated claim. On a slow link, the claim would otherwise be
-	// lost again before each response.
+	// rounds covers the duration of a dial, a call and a repeated claim. On a slow link, the claim would otherwise
+	// be lost again before each response.
 	rounds patience.Timeout
 	// claimants holds the addresses of the processes that have claimed each server id and were
 	// still present at the next claim. The first claimant wins.
@@ -252,6 +254,14 @@ func (s *streamLayer) noteRoundTrip(took time.Duration) {
 	s.claims.rounds.Observe(now, took)
 }
 
+// noteExchange records a successful dial or claim, during which Raft has had no contact.
+func (s *streamLayer) noteExchange(began clock.Mono) {
+	now := s.cfg.Clock.Mono()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.claims.rounds.Needed(now, now.Sub(began))
+}
+
 // awaitClaim blocks until Raft may send. It returns an error if the claim is rejected or the
 // connection is closed first.
 func (s *streamLayer) awaitClaim(closed <-chan struct{}) error {
@@ -349,17 +359,14 @@ func (s *streamLayer) claimOnce(servers []raft.Server, began clock.Mono) (what c
 	}
 	what = statusStarting
 	claim, grace := Question{From: s.cfg.Self, To: AnyNode, Incarnation: s.cfg.Incarnation, Address: s.cfg.Address}, time.Duration(0)
-	claim.Patience = min(s.cfg.Clock.Mono().Sub(began), claimPatienceMax)
+	claim.Patience = func() time.Duration { return min(s.cfg.Clock.Mono().Sub(began), claimPatienceMax) }
 	if s.claims.had { // only the claiming goroutine writes it
 		grace = claimGrace
 	}
 	asked := s.cfg.Clock.Mono()
 	results := s.queryAll(addresses, claim, grace)
 	if grace > 0 && slices.ContainsFunc(results, func(a queryResult) bool { return a.err == nil }) {
-		now := s.cfg.Clock.Mono()
-		s.mu.Lock()
-		s.claims.rounds.Needed(now, now.Sub(asked))
-		s.mu.Unlock()
+		s.noteExchange(asked)
 	}
 	if s.missedRecovery(results) {
 		return statusFenced, ""

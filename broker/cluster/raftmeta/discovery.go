@@ -23,8 +23,8 @@ const AnyNode = -1
 // learn that node's identity and cluster. It is encoded as a preamble without a target directory,
 // and is the only message on its connection.
 type Question struct {
-	// Patience lengthens the wait for the response to a claim. It is not sent.
-	Patience time.Duration
+	// Patience is called after the dial, and lengthens the wait for the response. It may be nil, and is not sent.
+	Patience func() time.Duration
 	From     Peer
 	// To is the expected node id of the receiver, or AnyNode.
 	To int32
@@ -116,7 +116,10 @@ func Ask(network transport.Network, address string, timeout time.Duration, stop 
 	defer func() { err = errors.Join(err, conn.Close()) }()
 	response := timeout
 	if q.Address != "" {
-		response = response*duplicateCheckSteps + q.Patience
+		response *= duplicateCheckSteps
+	}
+	if q.Patience != nil {
+		response += q.Patience()
 	}
 	if err := errors.Join(conn.SetWriteTimeout(timeout), conn.SetReadTimeout(response)); err != nil {
 		return a, fmt.Errorf("query %s: %w", address, err)

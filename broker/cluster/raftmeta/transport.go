@@ -283,7 +283,7 @@ func NewTransport(cfg TransportConfig) (*Transport, error) {
 		claims: newClaimState(cfg.Silence == 0 || cfg.TakesPart, now),
 	}
 	stream.contacts = contacts{cfg: &stream.cfg, peers: map[raft.ServerID]*contact{}}
-	stream.claims.rounds = patience.Timeout{Min: cfg.Silence, Max: claimPatienceMax}
+	stream.claims.rounds = patience.Timeout{Min: cfg.Silence, Max: isolationMax}
 	t := &Transport{stream: stream, onProgress: cfg.OnProgress}
 	t.absence = &absence{clock: cfg.Clock, stop: stream.stop, beats: map[raft.ServerID]uint64{}}
 	t.watcher = newWatcher(t, &cfg, now)
@@ -406,10 +406,17 @@ func (s *streamLayer) Dial(to raft.ServerAddress, _ time.Duration) (net.Conn, er
 	if err != nil {
 		return nil, fmt.Errorf("raft: address of %s: %w", target, err)
 	}
+	var began clock.Mono
+	if s.cfg.Silence > 0 {
+		began = s.cfg.Clock.Mono()
+	}
 	c, err := s.connect(target, hostPort)
 	if err != nil {
 		s.missed(node)
 		return nil, err
+	}
+	if s.cfg.Silence > 0 {
+		s.noteExchange(began)
 	}
 	c.raft = s
 	c.to = raft.ServerID(to)

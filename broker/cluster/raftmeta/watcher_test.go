@@ -31,7 +31,7 @@ type quorum struct {
 	found     chan string  // addresses at which duplicates were found
 }
 
-func newQuorum(t *testing.T) *quorum {
+func newQuorum(t *testing.T, change ...func(*TransportConfig)) *quorum {
 	t.Helper()
 	q := &quorum{found: make(chan string, 3), fabric: simnet.New(simnet.Config{Timebase: simcore.ProcessTime{}})}
 	q.fabric.SetNormal(simnet.Link{Delay: time.Millisecond})
@@ -44,6 +44,9 @@ func newQuorum(t *testing.T) *quorum {
 			tr.Silence, tr.Clock = silenceMax, simclock.New(simcore.ProcessTime{}, nil).Boot(fence)
 			tr.OnLost = func(raft.ServerID, time.Duration) { q.elections.Add(1) }
 			tr.OnTwin = func(at string, _ bool) { q.found <- at }
+			for _, f := range change {
+				f(tr)
+			}
 			c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = silenceMax*3/2, silenceMax*3/2, silenceMax
 		}))
 	}
