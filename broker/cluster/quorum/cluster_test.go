@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage/published"
 	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/net/memnet"
 )
 
@@ -37,8 +38,15 @@ func directoryOf(id int32) kafka.UUID { return kafka.UUID{byte(id), 15: 200} }
 // startCluster starts node 1 as a single voter, and then adds the given nodes as voters.
 func startCluster(t *testing.T, voters ...int32) *cluster {
 	t.Helper()
+	return startClusterOn(t, newFS(), func(*Config) {}, voters...)
+}
+
+// startClusterOn is like startCluster, with node 1 on a given disk. change applies to all nodes.
+func startClusterOn(t *testing.T, disk vfs.FS, change func(*Config), voters ...int32) *cluster {
+	t.Helper()
 	c := &cluster{t: t, network: memnet.New(sysclock.New()), nodes: map[int32]*node{}}
-	c.serve(1, mustStart(t, newFS(), 1, func(cfg *Config) {
+	c.serve(1, mustStart(t, disk, 1, func(cfg *Config) {
+		change(cfg)
 		cfg.Network, cfg.Alone, cfg.Endpoints[0].Host = c.network, true, "n1"
 		cfg.Addresses = func(id int32) []string {
 			if id == unaddressed {

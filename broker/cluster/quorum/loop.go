@@ -65,7 +65,7 @@ func newLoop(q *Quorum) *loop {
 		voterLinks: voterLinks{addresses: map[int32]string{}, reports: map[int32]receivedReport{}},
 		contacts:   peerhealth.Contacts{Gap: q.cfg.Machine.SessionTimeout},
 		stallLimit: patience.Timeout{Min: q.cfg.StallLimit, Max: stallLimitMax},
-		stepBack:   stepBack{commits: patience.Timeout{Min: commitTimeoutMin, Max: commitTimeoutMax}},
+		stepBack:   stepBack{commits: patience.Timeout{Min: q.cfg.commitTimeout(), Max: commitTimeoutMax}},
 	}
 }
 

@@ -27,6 +27,13 @@ const (
 	commitTimeoutMax = 24 * time.Second
 )
 
+// commitTimeout returns the shortest time for which proposals may wait. It exceeds the configured timeouts, because a
+// sync or a pause within them must not cost the leadership.
+func (c *Config) commitTimeout() time.Duration {
+	tolerated := max(c.StallLimit, c.leaderTimeout())
+	return max(commitTimeoutMin, tolerated+tolerated/2)
+}
+
 // unfitAbstention is how long a voter abstains from elections after it has given way because of its own fault.
 const unfitAbstention = 5 * time.Minute
 
@@ -51,6 +58,9 @@ func (l *loop) watchCommits(now clock.Mono) {
 	waited := now.Sub(o.progressAt)
 	if len(o.proposals) == 0 || waited < s.commits.At(now) {
 		return
+	}
+	if l.cfg.Holder.Load().Offset() >= o.proposals[0].base {
+		return // it has committed while the loop was busy
 	}
 	majority, delay := l.otherResponders()
 	if !majority || waited < s.commits.At(now)+delay {
