@@ -45,7 +45,7 @@ func clusterChecks() []check {
 		},
 		{
 			id: "voter-down", severity: Warning, page: "nodes", manual: "recover-from-failures.md#lost-node",
-			when:   "A voter has not contacted the active controller for 10 seconds.",
+			when:   "A voter has not contacted the active controller, or has not caught up, for 10 seconds.",
 			remedy: "Start the node on its host. The command shows the voters.",
 			run:    votersDown,
 		},
@@ -178,6 +178,8 @@ func votersDown(e *evaluation) {
 				f.Remedy = "The node is running. Make sure that node " + id(q.LeaderID) + " can reach its controller listener. The command shows the addresses."
 				f.Manual = "handle-a-half-broken-host.md#unreachable-controller"
 			}
+		} else if !q.Emptied(&v) && v.Lag > 0 && newest-v.LastCaughtUp > voterSilenceMs {
+			e.addLaggingVoter(v)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
@@ -55,6 +56,17 @@ func commitsStuck(e *evaluation) {
 	e.add(id(q.LeaderID), e.command("cluster quorum"), "%s", cause)
 }
 
+// addLaggingVoter adds the finding for a voter whose heartbeats pass, but which stores no records.
+func (e *evaluation) addLaggingVoter(v admin.QuorumReplica) {
+	if e.CommitsStuck {
+		return // that finding names the voters
+	}
+	const format = "Voter %d responds to the active controller, but lacks %s."
+	f := e.add(id(v.ReplicaID), e.command("cluster quorum"), format, v.ReplicaID, Plural(int(v.Lag), "metadata record"))
+	f.Remedy = "If it does not catch up, check its disk, and the MTU of its links. The command shows the voters."
+	f.Manual = "handle-a-half-broken-host.md#unreachable-controller"
+}
+
 func nameNodes(ids []string) string {
 	if len(ids) == 1 {
 		return "node " + ids[0]
@@ -66,7 +78,7 @@ func writesStalled(e *evaluation) {
 	unfetched := e.unfetchedPartitions()
 	for _, b := range e.Brokers {
 		stalls := b.Host.Stalls
-		if len(stalls) == 0 {
+		if len(stalls) == 0 || b.Host.CutOff { // a cut-off broker does not know which partitions it has lost
 			stalls = unfetched[b.ID]
 		}
 		byReplica := func(a, b healthapi.Stall) int { return cmp.Compare(a.Replica, b.Replica) }

@@ -34,6 +34,19 @@ func TestStalledWritesAndTheirRemedies(t *testing.T) {
 		{"the leader's disk hangs", func(f *Facts) { f.host(1).Stalls = stall(1) }, Broken, []string{
 			"waited 7 seconds for its own disk",
 		}, "MTU"},
+		{"a cut-off broker waits for partitions that have moved", func(f *Facts) {
+			f.host(3).CutOff = true
+			f.host(3).Stalls = stall(1)
+		}, Broken, []string{"broker-cut-off"}, "writes-stalled"},
+		{"a voter responds but stores nothing", func(f *Facts) {
+			f.Quorum.Voters[2].Lag = 40
+			f.Quorum.Voters[2].LastCaughtUp = -1
+		}, Warning, []string{"voter-down: Voter 3 responds", "40 metadata records", "MTU"}, ""},
+		{"a voter has just fallen behind", func(f *Facts) {
+			f.Quorum.Voters[2].Lag = 1
+			f.Quorum.Voters[2].LastCaughtUp = dayMs - 100
+			shrink(f)
+		}, Warning, nil, "voter-down"},
 		{"no follower reaches an idle leader", func(f *Facts) {
 			f.host(2).Brokers = toLeader("n1:9092: i/o timeout")
 			f.host(3).Brokers = toLeader("n1:9092: i/o timeout")
