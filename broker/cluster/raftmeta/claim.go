@@ -31,7 +31,7 @@ const (
 	// for another process takes as long as the claim's own dial, which is five round trips.
 	claimPatienceMax = 8 * time.Second
 	// isolationMax is the limit up to which the permitted time without contact adapts. It covers a claim on that link.
-	isolationMax = isolationTimeouts * timeoutMax
+	isolationMax = 16 * time.Second
 	// isolationTimeouts is the number of leader timeouts for which a process may have no contact
 	// with any server before it must repeat its claim. Followers have no contact during an
 	// election.
