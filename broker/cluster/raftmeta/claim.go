@@ -234,13 +234,17 @@ func (s *streamLayer) noteContact(sending bool) {
 	now := s.cfg.Clock.Mono()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	limit := max(isolationTimeouts*max(s.cfg.Silence, time.Duration(s.adapted.Load())), s.claims.rounds.At(now))
-	if now.Sub(s.claims.lastContact) >= limit {
+	if now.Sub(s.claims.lastContact) >= s.isolationLimit(now) {
 		s.claims.lose()
 	}
 	if !sending {
 		s.claims.lastContact = now
 	}
+}
+
+// isolationLimit returns the time without contact after which the claim is repeated. The caller holds mu.
+func (s *streamLayer) isolationLimit(now clock.Mono) time.Duration {
+	return max(isolationTimeouts*max(s.cfg.Silence, time.Duration(s.adapted.Load())), s.claims.rounds.At(now))
 }
 
 // noteRoundTrip records the duration of a call. A leader has no contact between the responses of a distant follower.
@@ -349,22 +353,17 @@ func (t *Transport) claim(r *raft.Raft) bool {
 // tried to connect, because the voters may have changed. If there are any, at least one must
 // respond.
 func (s *streamLayer) claimOnce(servers []raft.Server, began clock.Mono) (what claimStatus, at string) {
-	var addresses []string
-	for _, peer := range s.others(servers) {
-		known, _ := s.addresses(peer) // a server without an address is skipped
-		addresses = append(addresses, known...)
-	}
+	addresses := s.addressesOfOthers(servers)
 	if len(addresses) == 0 {
 		return statusNone, ""
 	}
 	what = statusStarting
-	claim, grace := Question{From: s.cfg.Self, To: AnyNode, Incarnation: s.cfg.Incarnation, Address: s.cfg.Address}, time.Duration(0)
-	claim.Patience = func() time.Duration { return min(s.cfg.Clock.Mono().Sub(began), claimPatienceMax) }
+	var grace time.Duration
 	if s.claims.had { // only the claiming goroutine writes it
 		grace = claimGrace
 	}
 	asked := s.cfg.Clock.Mono()
-	results := s.queryAll(addresses, claim, grace)
+	results := s.queryAll(addresses, s.claimSince(began), grace)
 	if grace > 0 && slices.ContainsFunc(results, func(a queryResult) bool { return a.err == nil }) {
 		s.noteExchange(asked)
 	}
@@ -382,6 +381,23 @@ func (s *streamLayer) claimOnce(servers []raft.Server, began clock.Mono) (what c
 		}
 	}
 	return what, ""
+}
+
+// claimSince returns the claim of a process that has been trying since began.
+func (s *streamLayer) claimSince(began clock.Mono) Question {
+	return Question{
+		From: s.cfg.Self, To: AnyNode, Incarnation: s.cfg.Incarnation, Address: s.cfg.Address,
+		Patience: func() time.Duration { return min(s.cfg.Clock.Mono().Sub(began), claimPatienceMax) },
+	}
+}
+
+// addressesOfOthers returns the known addresses of the other servers.
+func (s *streamLayer) addressesOfOthers(servers []raft.Server) (addresses []string) {
+	for _, peer := range s.others(servers) {
+		known, _ := s.addresses(peer) // a server without an address is skipped
+		addresses = append(addresses, known...)
+	}
+	return addresses
 }
 
 // others returns the other servers, sorted.

@@ -58,6 +58,7 @@ func electWithDistantVoter(t *testing.T, follower int) {
 			q.voters[i].transport.Suspend(true) // Raft's shutdown waits for the calls that wait for a claim
 		}
 		q.stop(t, others(first)...)
+		sysclock.New().Sleep(isolationMax, nil) // the last searches for a copy time out
 	}()
 	second, _ := q.elected(t, others(first)...)
 	for range 3 {

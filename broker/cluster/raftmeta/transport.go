@@ -115,7 +115,7 @@ func (t *Transport) Watch(r *raft.Raft) {
 	if t.watcher == nil {
 		return
 	}
-	for _, run := range []func(*raft.Raft){t.watcher.run, t.maintainClaim} {
+	for _, run := range []func(*raft.Raft){t.watcher.run, t.maintainClaim, t.recheckClaim} {
 		if t.begin() {
 			go func() {
 				defer t.calls.Done()
