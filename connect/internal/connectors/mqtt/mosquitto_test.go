@@ -284,11 +284,16 @@ func TestDroppedMessages(t *testing.T) {
 	s := bench.Open()
 	defer s.Close()
 	check(t, b.sink(t, "mqtt.client.id=sink").TryPut(conntest.Numbered("t", 300)))
-	if s.Read(220); len(bench.Problems()) != 0 {
+	if s.Read(180); len(bench.Problems()) != 0 {
 		t.Error(bench.Problems())
 	}
 	check(t, b.sink(t, "mqtt.client.id=sink").TryPut(conntest.Numbered("t", 1)))
-	if s.Read(1); !strings.Contains(fmt.Sprint(bench.Problems()), "probably dropped messages") {
+	// The versions of Mosquitto keep different numbers of messages beyond the limit.
+	for last := ""; last != `t={"id":0}`; {
+		records := s.Read(1)
+		last = describe(records[len(records)-1])
+	}
+	if !strings.Contains(fmt.Sprint(bench.Problems()), "probably dropped messages") {
 		t.Errorf("the problems are %v", bench.Problems())
 	}
 }
