@@ -169,7 +169,7 @@ func TestCommandLineAndConsoleAgree(t *testing.T) {
 	l.cli("tenant create shop --member alice")
 	l.fill("shop.tiered", "-c remote.storage.enable=true")
 	checkKafkaLags(l)
-	l.awaitAPI("/queues", `"inFlight":{"acquired":2,"delayed":0,"archiving":0}}],"stale":false,"total":1`)
+	l.awaitAPI("/queues", `"inFlight":{"acquired":2,"delayed":0,"archiving":0}}],"hidden":0,"stale":false,"total":1`)
 	l.joinStreams()
 	l.agreeOnLag(streamsName, "streams", 3)
 	l.commit("tenant", "shop.tiered", 1)

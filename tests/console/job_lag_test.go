@@ -45,7 +45,7 @@ func TestJobsHaveNoLag(t *testing.T) {
 			t.Errorf("%s has a job as a consumer", name)
 		}
 	}
-	groups := l.get("/groups")
+	groups := l.get("/groups?internal=1")
 	if !strings.Contains(groups, "a.dlq.moldau-") || strings.Count(groups, `"lag":3`) != 1 {
 		t.Errorf("want a lag only for the consumer: %s", groups)
 	}

@@ -32,7 +32,8 @@ func TestDistantVoterAndItsCopy(t *testing.T) {
 		}
 		duplicate, _, _ := q.duplicate(t, far, 1, "")
 		sysclock.New().Sleep(15*time.Second, nil)
-		if original, copied := q.voters[far].transport.TakesPart(), duplicate.transport.TakesPart(); original == copied {
+		original, copied := q.voters[far].transport.TakesPart(), duplicate.transport.TakesPart()
+		if original == copied {
 			t.Errorf("the original participates: %t, and the copy: %t", original, copied)
 		}
 		q.stop(t, 0, 1, 2)

@@ -32,7 +32,8 @@ func (c *Client) StopObstacles(ctx context.Context, node int32) ([]safestop.Obst
 	quorum, err := c.DescribeQuorum(ctx)
 	if errors.Is(err, ErrNoQuorum) {
 		if seed, hostErr := healthclient.Host(ctx, c.seed); hostErr == nil && seed.Host.CutOff {
-			err = detailf(err, "broker %d is cut off from the cluster and reaches no active controller: omit it from the seed brokers", seed.ID)
+			err = detailf(err, "broker %d is cut off from the cluster and reaches no active controller: "+
+				"omit it from the seed brokers", seed.ID)
 		}
 	}
 	if err != nil {

@@ -142,7 +142,10 @@ func alterTableClauses() []clause {
 		{name: "NOT NULL NOT VALID", since: 18, setup: `CREATE TABLE t (id int PRIMARY KEY, v text, n int);` + fill + `ALTER TABLE t ADD CONSTRAINT c NOT NULL n NOT VALID`, changes: `INSERT INTO t VALUES (9, 'v', 1)`},
 		{name: "ADD PRIMARY KEY", setup: `CREATE TABLE t (id int, v text)`, steps: []string{`ALTER TABLE t ADD PRIMARY KEY (id);` + fill + `UPDATE t SET v = 'early'`}, warned: "only inserts"},
 		// Between the update and the new key, the task could stop as in TestUnpublishedUpdates.
-		{name: "DROP the primary key", setup: plain + fill, steps: []string{`ALTER TABLE t DROP CONSTRAINT t_pkey`, `UPDATE t SET v = 'unpublished'; ALTER TABLE t ADD PRIMARY KEY (id)`}, warned: "only inserts"},
+		{name: "DROP the primary key", setup: plain + fill, warned: "only inserts", steps: []string{
+			`ALTER TABLE t DROP CONSTRAINT t_pkey`,
+			`UPDATE t SET v = 'unpublished'; ALTER TABLE t ADD PRIMARY KEY (id)`,
+		}},
 		{name: "RENAME TO", setup: `CREATE TABLE old (id int PRIMARY KEY, v text); INSERT INTO old VALUES (1, 'a'), (3, 'b')`, steps: []string{`INSERT INTO old VALUES (4, 'c'); ALTER TABLE old RENAME TO t`}, warned: "renamed"},
 		{name: "SET SCHEMA", setup: `CREATE TABLE a (id int PRIMARY KEY); CREATE SCHEMA other; CREATE TABLE other.t (id int PRIMARY KEY, v text); INSERT INTO other.t VALUES (3, 'a')`,
 			config: []string{"schema.include.list", "public"}, steps: []string{`ALTER TABLE other.t SET SCHEMA public`}, offline: true},

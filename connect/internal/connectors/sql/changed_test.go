@@ -62,6 +62,29 @@ func testNewColumn(t *testing.T, db *database) {
 	}
 }
 
+// testVanishingColumn checks that a task continues if a new column is dropped just before the task examines it.
+func testVanishingColumn(t *testing.T, db *database) {
+	if db.name != "postgresql" {
+		return
+	}
+	db.do(t, `CREATE FUNCTION vanishes() RETURNS int STABLE LANGUAGE plpgsql AS $$ BEGIN
+		IF current_query() LIKE '%"a" IS NOT NULL%' THEN RAISE undefined_column; END IF; RETURN NULL; END $$`)
+	db.do(t, "CREATE TABLE narrow (id INTEGER, at TIMESTAMP NULL, v INTEGER)")
+	db.do(t, "CREATE VIEW vanishing AS TABLE narrow")
+	p := startPolling(t, db, "narrow", "incrementing", "table.whitelist", "", "query", "TABLE vanishing",
+		"topic.prefix", "narrow")
+	p.insert(1, 3)
+	p.expectRows("start", 3)
+	db.do(t, "CREATE OR REPLACE VIEW vanishing AS SELECT *, vanishes() AS a FROM narrow")
+	p.restart()
+	if _, err := conntest.Poll(p.Source); !sdk.IsRetriable(err) {
+		t.Fatalf("got %v, want a retry", err)
+	}
+	db.do(t, "DROP VIEW vanishing; CREATE VIEW vanishing AS TABLE narrow")
+	p.insert(4, 4)
+	p.expectRows("after the drop", 1)
+}
+
 func testRestartedSequence(t *testing.T, db *database) {
 	if db.name == "sqlite" {
 		return

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/connect/sdk"
 )
 
 // runChecked is like run. It fails if the rows that were read have values in a column that their records lack, as
@@ -48,6 +50,9 @@ func (t *table) checkFilled(ctx context.Context, columns []string) error {
 		b := &statement{dialect: t.dialect}
 		where := append(t.between(b, nil, t.at), t.identifier(name)+" IS NOT NULL")
 		filled, err := exists(ctx, t.conn, "SELECT 1 FROM "+t.from+" WHERE "+strings.Join(where, " AND "), b.args...)
+		if err != nil && isSchemaError(err) { // the next query shows whether the column still exists
+			return sdk.Retriable(fmt.Errorf("the new column %s has disappeared: %v", name, classify(err)))
+		}
 		if err != nil {
 			return err
 		}
