@@ -109,6 +109,7 @@ func faults() []fault {
 		{name: "disk-hangs", limit: detectionLimit, layout: onDisks, finding: slowSync, inject: slowDisk(time.Hour)},
 		{name: "flap-400ms", limit: failoverLimit, pattern: periodic, inject: flap(400*time.Millisecond, 600*time.Millisecond)},
 		{name: "flap-2s", limit: failoverLimit, pattern: periodic, inject: flap(2*time.Second, 2*time.Second)},
+		{name: "crash-loop", limit: failoverLimit, pattern: periodic, finding: unstable, inject: (*site).crashLoop},
 	}
 }
 
@@ -220,6 +221,19 @@ func flap(paused, running time.Duration) func(*site) {
 			time.Sleep(running) // the node rejoins before the next pause
 		}
 	}
+}
+
+// crashLoop kills and restarts the victim four times.
+func (s *site) crashLoop() {
+	for range 4 {
+		s.cluster.Kill(s.victim.id)
+		s.must(s.cluster.Restart(s.victim.id))
+		time.Sleep(4 * time.Second) // the node rejoins before the next crash
+	}
+}
+
+func unstable(s *site) []string {
+	return []string{fmt.Sprintf("Broker %d is demoted", s.victim.id), "keeps failing"}
 }
 
 func unreachable(port int) func(*site) []string {

@@ -163,6 +163,20 @@ func (m *Machine) noteFailure(t Times, s *session, lasted time.Duration) {
 	}
 }
 
+// recordAfterRestart returns the record with which the successor of an incarnation starts. old may be nil.
+// A clean restart clears the record, because it usually follows a repair.
+func (m *Machine) recordAfterRestart(t Times, old *metaimage.Broker) (record peerhealth.Record) {
+	if old == nil || old.InControlledShutdown || !m.cfg.Adapts {
+		return record
+	}
+	s := m.sessions.of(old.BrokerID, old.BrokerEpoch)
+	if s != nil && !s.leaving {
+		record = s.record
+		record.Crashed(t.Mono)
+	}
+	return record
+}
+
 // strandedBrokers returns the brokers in service whose new connections to this controller fail, and whether
 // they are at least half of all. The fault is then probably not theirs.
 func (m *Machine) strandedBrokers() (stranded []int32, most bool) {

@@ -85,7 +85,9 @@ func (m *Machine) registerBroker(t Times, req *kmsg.BrokerRegistrationRequest) (
 		r.BrokerEpoch++ // a BeginTransaction record comes first
 	}
 	reply.BrokerEpoch = r.BrokerEpoch
+	inherited := m.recordAfterRestart(t, old)
 	m.sessions.begin(req.BrokerID, r.BrokerEpoch, t.Mono)
+	m.sessions.of(req.BrokerID, r.BrokerEpoch).record = inherited
 	return x.records, reply
 }
 

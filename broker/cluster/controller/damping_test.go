@@ -4,17 +4,24 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/moldau/moldau/broker/cluster/peerhealth"
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/metarecord"
 )
 
 var (
 	withoutFifth = reports{1: fast, 2: fast, 3: fast}
 	withFifth    = reports{1: fast, 2: fast, 3: fast, 5: fast}
+	fifthDir     = kafka.UUID{9, 15: 255}
 )
 
 func fixtureWithFifth(t *testing.T, level metaimage.Level) *fixture {
-	f := newFixtureAt(t, level, append(ordersTopic(healthyPartition()), brokerRecord(5, false))...)
+	fifth := brokerRecord(5, false)
+	fifth.LogDirs = []kafka.UUID{fifthDir}
+	f := newFixtureAt(t, level, append(ordersTopic(healthyPartition()), fifth)...)
 	f.cfg.Adapts = true
 	f.run(time.Second, withFifth)
 	return f
@@ -45,6 +52,55 @@ func TestBrokerThatKeepsFailingWaitsLongerEachTime(t *testing.T) {
 		f.run(2*time.Second, withFifth)
 		f.wantDemotion(peerhealth.NotSlow)
 	}
+}
+
+// restartFifth replaces the process of broker 5, and lets it run for five seconds.
+func (f *fixture) restartFifth() {
+	f.t.Helper()
+	f.Disconnected(f.now, 5, f.Image().Broker(5).BrokerEpoch)
+	f.run(2*time.Second, withoutFifth)
+	f.catchUp()
+	req := kmsg.NewPtrBrokerRegistrationRequest()
+	req.Version, req.BrokerID, req.ClusterID = 4, 5, f.cfg.ClusterID
+	req.IncarnationID = f.Image().Broker(5).IncarnationID
+	req.IncarnationID[1]++
+	req.LogDirs = [][16]byte{fifthDir}
+	req.Listeners = []kmsg.BrokerRegistrationRequestListener{kmsg.NewBrokerRegistrationRequestListener()}
+	for name, level := range f.Image().Features() {
+		feature := kmsg.BrokerRegistrationRequestFeature{Name: name, MaxSupportedVersion: level}
+		req.Features = append(req.Features, feature)
+	}
+	new(metarecord.Proof).SetOn(req)
+	d := f.Handle(f.now, req)
+	f.check(d, d.Reply.(*kmsg.BrokerRegistrationResponse).ErrorCode, nil, kafka.ErrNone)
+	f.run(5*time.Second, withFifth)
+}
+
+func TestBrokerThatKeepsCrashingIsDamped(t *testing.T) {
+	f := fixtureWithFifth(t, metaimage.LevelNewest)
+	for range 2 {
+		f.restartFifth()
+		f.wantDemotion(peerhealth.NotSlow)
+	}
+	for _, hold := range []time.Duration{peerhealth.HoldMin, 2 * peerhealth.HoldMin} {
+		f.restartFifth()
+		f.run(hold-7*time.Second, withFifth)
+		f.wantDemotion(peerhealth.Unstable)
+		f.run(3*time.Second, withFifth)
+		f.wantDemotion(peerhealth.NotSlow)
+	}
+}
+
+func TestCleanRestartClearsTheRecord(t *testing.T) {
+	f := fixtureWithFifth(t, metaimage.LevelNewest)
+	for range 3 {
+		f.restartFifth()
+	}
+	f.wantDemotion(peerhealth.Unstable)
+	epoch := f.Image().Broker(5).BrokerEpoch
+	f.Handle(f.now, &kmsg.BrokerHeartbeatRequest{BrokerID: 5, BrokerEpoch: epoch, WantShutdown: true})
+	f.restartFifth()
+	f.wantDemotion(peerhealth.NotSlow)
 }
 
 func TestDampingBeforeLevel5UsesAKnownCause(t *testing.T) {

@@ -21,7 +21,8 @@ func (f *fixture) run(d time.Duration, all reports) {
 	for end := f.now.Mono.Add(d); f.now.Mono < end; f.now.Mono = f.now.Mono.Add(f.cfg.HeartbeatInterval) {
 		for id := int32(1); id <= 5; id++ {
 			if report, sends := all[id]; sends {
-				req := &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: fixtureBrokerEpoch, CurrentMetadataOffset: 1 << 30}
+				req := &kmsg.BrokerHeartbeatRequest{BrokerID: id, CurrentMetadataOffset: 1 << 30}
+				req.BrokerEpoch = f.Image().Broker(id).BrokerEpoch
 				report.SetOn(req)
 				f.Handle(f.now, req)
 			}

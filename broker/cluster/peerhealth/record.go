@@ -12,6 +12,8 @@ const (
 	// takes two long failures within 90 seconds, or short ones that are less than 15 seconds apart.
 	shortPenalty = 15 * time.Second
 	longPenalty  = 90 * time.Second
+	// A crash delays writes only briefly, so it takes three of them within 45 seconds.
+	crashPenalty = longPenalty / 2
 	penaltyMax   = 2 * longPenalty
 	// longFailure is the shortest failure with the long penalty.
 	longFailure = time.Second
@@ -25,7 +27,7 @@ const (
 	relapseWithin = 10 * time.Minute
 )
 
-// Record is the controller's memory of the failures of one broker incarnation. The zero value has none.
+// Record is the controller's memory of a broker's failures since its last clean stop. The zero value has none.
 type Record struct {
 	penaltyEnd   clock.Mono
 	failedAt     clock.Mono // the end of the last failure, or 0
@@ -34,17 +36,25 @@ type Record struct {
 	relapseUntil clock.Mono
 }
 
-// Failed records a failure that ends or is noticed now. Further symptoms of the same failure add no penalty.
+// Failed records a failure that ends or is noticed now.
 func (r *Record) Failed(now clock.Mono, lasted time.Duration) {
+	if lasted >= longFailure {
+		r.add(now, longPenalty)
+	} else {
+		r.add(now, shortPenalty)
+	}
+}
+
+// Crashed records that the broker has restarted without a controlled shutdown.
+func (r *Record) Crashed(now clock.Mono) { r.add(now, crashPenalty) }
+
+// add adds a penalty, unless the failure is a further symptom of the previous one.
+func (r *Record) add(now clock.Mono, penalty time.Duration) {
 	r.failedAt = now
 	if r.failing {
 		return
 	}
 	r.failing = true
-	penalty := shortPenalty
-	if lasted >= longFailure {
-		penalty = longPenalty
-	}
 	r.penaltyEnd = now.Add(min(r.Penalty(now)+penalty, penaltyMax))
 }
 

@@ -41,8 +41,8 @@ func hostChecks() []check {
 		{
 			id: "broker-unstable", severity: Warning, alerts: "MoldauBrokerDemoted", page: "nodes", manual: manual,
 			when: "A broker is demoted because it keeps failing and returning.",
-			remedy: "Look for a link that fails repeatedly, and for pauses of the host or the process. " +
-				"The demotion ends after 30 seconds to 8 minutes without a failure, or with a restart of the broker. " +
+			remedy: "Look for a link that fails repeatedly, and for pauses or crashes of the host or the process. " +
+				"The demotion ends after 30 seconds to 8 minutes without a failure, or with a clean restart. " +
 				"The command lists the nodes.",
 			run: brokersUnstable,
 		},
