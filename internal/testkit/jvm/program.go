@@ -23,7 +23,8 @@ func Program(t testing.TB) string {
 }
 
 var checkVersion = sync.OnceValue(func() error {
-	out, err := exec.Command("java", "--version").Output()
+	// JVMs in separate PID namespaces can choose the same file for their counters, and then print a warning.
+	out, err := exec.Command("java", "-XX:-UsePerfData", "--version").Output()
 	if err != nil {
 		return fmt.Errorf("run java --version: %w", err)
 	}
