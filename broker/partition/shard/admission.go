@@ -33,6 +33,10 @@ const (
 	admissionRetryDelay = 5 * time.Millisecond
 	// admissionAttemptsMax is the maximum number of requests to a coordinator for one batch.
 	admissionAttemptsMax = 200
+	// failoverWait is how long a leader retries while the coordinator is unavailable. An error would make the
+	// client refresh its metadata before the failover has ended, and franz-go refreshes only every five seconds.
+	failoverWait       = 3 * time.Second
+	failoverRetryDelay = 50 * time.Millisecond
 )
 
 // admission is a verification in progress, with the callbacks that wait for its result.
@@ -44,6 +48,8 @@ type admission struct {
 	stale    bool  // the producer's transaction ended in this partition after the request was sent
 	epoch    int32 // the leader epoch when the request was sent
 	again    clock.Mono
+	// failoverEnd is when the wait for an unavailable coordinator ends, or 0 if it has not started.
+	failoverEnd clock.Mono
 }
 
 // admit calls then when a producer's batches may be written in its transaction. It does so
@@ -88,13 +94,17 @@ func (m *admitted) on(s *Shard) {
 		mark.Hit("txn.election-overtook-verification")
 		a.h.ended(a.of.Producer.ID)
 	}
+	if isUnavailable(code) && a.failoverEnd == 0 {
+		a.failoverEnd = s.now.Mono.Add(failoverWait)
+	}
 	switch again := a.attempts < admissionAttemptsMax; {
 	case a.h.closed: // regardless of the response
 	case again && code == kafka.ErrConcurrentTransactions:
 		mark.Hit("txn.verification-retried")
-		a.again = s.now.Mono.Add(admissionRetryDelay)
-		s.retrying = append(s.retrying, a)
-		s.wantTick(a.again)
+		s.delayAdmission(a, admissionRetryDelay)
+		return
+	case isUnavailable(code) && s.now.Mono < a.failoverEnd && a.h.machine.Status().Leader:
+		s.delayAdmission(a, failoverRetryDelay)
 		return
 	case again && a.stale:
 		mark.Hit("txn.marker-overtook-verification")
@@ -107,6 +117,21 @@ func (m *admitted) on(s *Shard) {
 	for _, then := range a.waiting {
 		then(code)
 	}
+}
+
+func (s *Shard) delayAdmission(a *admission, delay time.Duration) {
+	a.again = s.now.Mono.Add(delay)
+	s.retrying = append(s.retrying, a)
+	s.wantTick(a.again)
+}
+
+// isUnavailable reports whether a code means that the coordinator has failed or is moving.
+func isUnavailable(code kafka.ErrorCode) bool {
+	switch code {
+	case kafka.ErrCoordinatorLoadInProgress, kafka.ErrCoordinatorNotAvailable, kafka.ErrNotCoordinator:
+		return true
+	}
+	return false
 }
 
 // retryAdmissions retries the admissions whose coordinators were busy.
@@ -137,14 +162,12 @@ func (h *Handle) ended(producerID int64) {
 // TRANSACTION_ABORTABLE. As in Kafka, transient errors become NOT_ENOUGH_REPLICAS, which all
 // clients retry.
 func notAdmitted(code kafka.ErrorCode, knowsAbortable bool) kafka.ErrorCode {
-	switch code {
-	case kafka.ErrProducerFenced:
+	switch {
+	case code == kafka.ErrProducerFenced:
 		return kafka.ErrInvalidProducerEpoch
-	case kafka.ErrTransactionAbortable:
-		if !knowsAbortable {
-			return kafka.ErrInvalidTxnState
-		}
-	case kafka.ErrConcurrentTransactions, kafka.ErrCoordinatorLoadInProgress, kafka.ErrCoordinatorNotAvailable, kafka.ErrNotCoordinator:
+	case code == kafka.ErrTransactionAbortable && !knowsAbortable:
+		return kafka.ErrInvalidTxnState
+	case code == kafka.ErrConcurrentTransactions, isUnavailable(code):
 		return kafka.ErrNotEnoughReplicas
 	}
 	return code

@@ -2,6 +2,8 @@ package shard
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
@@ -34,6 +36,35 @@ func TestStaleAdmissionIsRejected(t *testing.T) {
 			t.Errorf("%d stale responses: %s after %d requests, want %s after %d", c.stale, code.Name(), asked, c.want.Name(), c.asked)
 		}
 		w.close()
+	}
+}
+
+// TestAdmissionWaitsForAFailover checks that a leader retries while the coordinator is unavailable, but not forever.
+func TestAdmissionWaitsForAFailover(t *testing.T) {
+	for outage, want := range map[time.Duration]kafka.ErrorCode{
+		failoverWait / 2: kafka.ErrNone,
+		2 * failoverWait: kafka.ErrNotCoordinator,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, memfs.New(), 1)
+			defer w.close()
+			h := w.create(1, 1)[0]
+			began, got := time.Now(), make(chan kafka.ErrorCode, 1)
+			h.inTurn(func(s *Shard) {
+				s.admitter = func(of Admission) {
+					if time.Since(began) < outage {
+						of.Done(kafka.ErrNotCoordinator)
+					} else {
+						of.Done(kafka.ErrNone)
+					}
+				}
+				batch := &seglog.Batch{ProducerID: 9, Transactional: true}
+				s.admit(h, batch, &Admission{TransactionalID: "x"}, func(code kafka.ErrorCode) { got <- code })
+			})
+			if code := <-got; code != want {
+				t.Errorf("an outage of %v: got %s, want %s", outage, code.Name(), want.Name())
+			}
+		})
 	}
 }
 
