@@ -36,7 +36,9 @@ func (s *session) nodeFailures(ctx context.Context) (err error) {
 		cfg.Dropper, under = dropper, dropper.Under
 	}
 	rounds, err := s.runFailovers(ctx, cfg, func() (*peer.Cluster, error) {
-		return peer.MoldauClusterUnder(under, s.binary, filepath.Join(s.data, "failover"), clusterNodes)
+		// A node that fails so often would be demoted, and the next round would wait for minutes.
+		return peer.MoldauClusterUnder(under, s.binary, filepath.Join(s.data, "failover"), clusterNodes,
+			"--set", "moldau.demotion.enable=false")
 	})
 	if err == nil && s.kafka != nil {
 		// The controller cases start a new client every 25 ms, which overloads Kafka.
