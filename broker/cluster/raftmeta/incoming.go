@@ -110,7 +110,12 @@ func (in *incoming) pass(rpc raft.RPC) {
 // has not noticed yet. Raft decides everything else. Raft rejects any sender other than its current
 // leader, so the request is presented as coming from that leader.
 func (in *incoming) preVote(rpc raft.RPC, req *raft.RequestPreVoteRequest) {
-	leader, agree := in.watcher.grantPreVote(raft.ServerID(req.ID))
+	leader, agree := "", false
+	if req.LastLogIndex == 0 {
+		in.watcher.passed(raft.ServerID(req.ID))
+	} else {
+		leader, agree = in.watcher.grantPreVote(raft.ServerID(req.ID))
+	}
 	if !agree {
 		rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: in.watcher.header()}, nil)
 		return
@@ -126,6 +131,9 @@ func (in *incoming) preVote(rpc raft.RPC, req *raft.RequestPreVoteRequest) {
 	select {
 	case a := <-responses:
 		resp, ok := a.Response.(*raft.RequestPreVoteResponse)
+		if ok && !resp.Granted && resp.Term <= req.Term { // the sender's log is too short
+			in.watcher.passed(raft.ServerID(req.ID))
+		}
 		if ok && in.isCandidate(req.Term) {
 			resp.Granted = false
 		}

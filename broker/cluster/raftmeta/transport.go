@@ -147,15 +147,18 @@ func (t *Transport) Abstain(abstains bool) { t.abstains.Store(abstains) }
 
 // RequestPreVote asks a voter whether it would vote for this one.
 func (t *Transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if t.abstaining() {
+		return nil // as if the voter had refused
+	}
 	return t.report(id, t.preVote(id, args, resp))
 }
+
+// abstaining reports whether this voter leaves the current election to the others.
+func (t *Transport) abstaining() bool { return t.abstains.Load() && t.watcher.othersHadNoTurn() }
 
 // preVote is RequestPreVote without reporting an unreachable voter. At startup all voters are
 // unreachable.
 func (t *Transport) preVote(id raft.ServerID, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if t.abstains.Load() && t.watcher.othersHadNoTurn() {
-		return nil // as if the voter had refused
-	}
 	target := raft.ServerAddress(id)
 	request := func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) }
 	return t.canvass(id, &resp.Granted, request)

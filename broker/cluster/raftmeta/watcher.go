@@ -171,7 +171,7 @@ func (w *watcher) retime(r *raft.Raft, state raft.RaftState, leaderTimeout, elec
 // the others.
 const abstentionTimeouts = 8
 
-// othersHadNoTurn reports whether the leader was lost too recently for an abstaining voter to stand.
+// othersHadNoTurn reports whether another voter may still win, so that an abstaining one does not stand.
 func (w *watcher) othersHadNoTurn() bool {
 	if w == nil {
 		return false
@@ -179,7 +179,7 @@ func (w *watcher) othersHadNoTurn() bool {
 	now := w.clock.Mono()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.watch.Silence(now) < abstentionTimeouts*w.cfg.Silence
+	return w.watch.Silence(now) < abstentionTimeouts*w.cfg.Silence && !w.watch.Needed()
 }
 
 // header returns the RPC header for this node's requests.
@@ -189,10 +189,14 @@ func (w *watcher) header() raft.RPCHeader {
 }
 
 // sendPreVotes sends Raft's own pre-vote request to the other voters, except those with an
-// outstanding request.
+// outstanding request. An abstaining voter claims an empty log, which tells them not to wait for its turn.
 func (w *watcher) sendPreVotes(voters []string, term uint64) {
+	passes := w.t.abstaining()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if passes {
+		w.watch.Pass(w.clock.Mono())
+	}
 	for _, voter := range voters {
 		id := raft.ServerID(voter)
 		if voter == w.self || w.outstanding[id] || !w.t.begin() {
@@ -202,7 +206,9 @@ func (w *watcher) sendPreVotes(voters []string, term uint64) {
 		go func() {
 			defer w.t.calls.Done()
 			req := &raft.RequestPreVoteRequest{RPCHeader: w.header(), Term: term}
-			req.LastLogIndex, req.LastLogTerm = w.store.lastEntry() // not earlier, because the disk may hang
+			if !passes {
+				req.LastLogIndex, req.LastLogTerm = w.store.lastEntry() // not earlier, because the disk may hang
+			}
 			var resp raft.RequestPreVoteResponse
 			err := w.t.preVote(id, req, &resp)
 			w.handlePreVoteResponse(id, &resp, err)
@@ -241,6 +247,14 @@ func (w *watcher) withdrawn() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.watch.Withdrawn()
+}
+
+// passed records that a voter abstains or cannot win.
+func (w *watcher) passed(voter raft.ServerID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.watch.Passed(string(voter))
+	w.notify()
 }
 
 // startElection makes Raft start an election without its own pre-vote.

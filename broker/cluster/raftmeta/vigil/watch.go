@@ -63,6 +63,8 @@ type Watch struct {
 	agreed     []agreement
 	yields     clock.Mono // this voter starts no election before then
 	yielded    clock.Mono // the value of yields before the last grant
+	passed     []string   // the voters that abstain or cannot win
+	contenders int        // the other voters, except those and the leader
 }
 
 // agreement is a granted pre-vote. It is valid while the granting voter yields to this one.
@@ -92,6 +94,7 @@ func (w *Watch) Heard(now clock.Mono, leader string, term uint64) (newTerm bool)
 	}
 	w.leader, w.term, w.ended, w.since = leader, term, false, now
 	w.retryAt, w.backoff, w.asking, w.agreed = now, 0, now, nil
+	w.passed = nil
 	return newTerm
 }
 
@@ -184,12 +187,16 @@ func (w *Watch) Look(now clock.Mono, voters []string) (do Do, next time.Duration
 		return Wait, next
 	}
 	before := 0
-	w.need, w.others = len(voters)/2, 0
+	w.need, w.others, w.contenders = len(voters)/2, 0, 0
 	for _, v := range voters {
 		if v == w.leader || v == w.cfg.Self {
 			continue
 		}
 		w.others++
+		if slices.Contains(w.passed, v) {
+			continue
+		}
+		w.contenders++
 		if v < w.cfg.Self {
 			before++
 		}
@@ -251,6 +258,19 @@ func (w *Watch) Asked(now clock.Mono, by string) bool {
 
 // Withdrawn revokes the last grant. The requester cannot win, because its log is too short.
 func (w *Watch) Withdrawn() { w.yields = w.yielded }
+
+// Passed records that a voter abstains or cannot win, so that this one does not wait for its turn. Call Look next.
+func (w *Watch) Passed(voter string) {
+	if !slices.Contains(w.passed, voter) && len(w.passed) <= w.others {
+		w.passed = append(w.passed, voter)
+	}
+}
+
+// Pass records that this voter leaves the current round to the others.
+func (w *Watch) Pass(now clock.Mono) { w.asking = now }
+
+// Needed reports whether only this voter can win: all others have passed, and they are no majority without it.
+func (w *Watch) Needed() bool { return w.contenders == 0 && w.others <= w.need }
 
 // Yield records that another voter is a candidate.
 func (w *Watch) Yield(now clock.Mono) {
