@@ -240,7 +240,11 @@ func (w *Watch) Agreed(now clock.Mono, voter string) {
 // Refused records that a voter rejected the pre-vote, because it has a leader or would not vote for
 // this voter.
 func (w *Watch) Refused(now clock.Mono) {
-	if w.rejections++; w.rejections > w.others-w.need {
+	responsive := w.others
+	if w.leader == "" { // one of the others is probably the lost leader, which never responds
+		responsive--
+	}
+	if w.rejections++; w.rejections > responsive-w.need {
 		w.asking = now // a majority is impossible, so let the others try
 	}
 }
