@@ -118,11 +118,14 @@ func (x *decisionBuilder) evidence(t Times) peerhealth.Evidence {
 	}
 }
 
-// record ranks a broker by its earlier faults.
+// record ranks a broker by its earlier faults. One that cannot reach this controller's node ranks high too, because
+// its metadata may not arrive either.
 func (x *decisionBuilder) record(t Times, broker int32) int {
 	s := x.liveSession(broker)
 	switch {
 	case slices.Contains(x.m.avoidance.brokers, broker):
+		return 4
+	case x.m.avoidance.links.Broken(broker, x.m.cfg.NodeID):
 		return 3
 	case x.img.Broker(broker).Demoted():
 		return 2

@@ -140,6 +140,32 @@ func TestSessionFollowsTheRoundTrip(t *testing.T) {
 	wantConfigured("on a fast network")
 }
 
+// Heartbeats that wait for slow commits are too rare for a median.
+func TestRareHeartbeatsKeepTheSession(t *testing.T) {
+	f := fixtureWithFifth(t, metaimage.LevelNewest)
+	beat := func(interval time.Duration) {
+		f.run(interval, withoutFifth)
+		f.run(f.cfg.HeartbeatInterval, withFifth)
+	}
+	for range 10 {
+		beat(1500 * time.Millisecond)
+	}
+	for range 10 {
+		beat(2700 * time.Millisecond)
+		if got := f.SessionTimeoutOf(5); got != sessionTimeoutMax {
+			t.Fatalf("the session timeout is %v", got)
+		}
+	}
+}
+
+// The other end of such a link receives no metadata, so it cannot lead.
+func TestLinkToTheControllerCountsAgainstTheOtherEnd(t *testing.T) {
+	type ids = []int32
+	f := newFixture(t, ordersTopic(partitionRecord(3, ids{1, 2, 3}, ids{1, 2, 3}))...)
+	f.run(2*time.Second, reports{1: sees(ids{2}, 3), 2: sees(ids{1, 3}), 3: sees(ids{2}, 1)})
+	f.wantPartition(2, 1, 2, 3)
+}
+
 func TestOneReportDoesNotCondemnALeader(t *testing.T) {
 	type ids = []int32
 	f := newFixture(t, append(ordersTopic(healthyPartition()), ordersConfigs("min.insync.replicas=2")...)...)

@@ -75,7 +75,9 @@ const sessionTimeoutMax = 3 * time.Second
 func (s *session) adapt(cfg *Config, now clock.Mono) {
 	if cfg.Adapts && s.contacted {
 		s.intervals.Add(now, now.Sub(s.lastContact))
-		s.extension = max(min(2*s.intervals.Median(now), sessionTimeoutMax)-cfg.SessionTimeout, 0)
+		if median := s.intervals.Median(now); median > 0 { // heartbeats that wait for slow commits are too rare
+			s.extension = max(min(2*median, sessionTimeoutMax)-cfg.SessionTimeout, 0)
+		}
 	}
 	s.expired = false
 }
