@@ -75,10 +75,10 @@ func (l *lane) turn(msgs []laneMsg) {
 	l.now = l.d.cfg.Clock.Mono()
 	l.d.writes.began.Store(int64(l.now) | 1)
 	l.execute()
-	l.d.writes.began.Store(0)
-	for _, call := range l.calls {
+	for _, call := range l.calls { // they can wait for the disk too
 		call(l)
 	}
+	l.d.writes.began.Store(0)
 	clear(l.calls)
 	l.calls = l.calls[:0]
 }
