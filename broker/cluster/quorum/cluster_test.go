@@ -46,8 +46,8 @@ func startClusterOn(t *testing.T, disk vfs.FS, change func(*Config), voters ...i
 	t.Helper()
 	c := &cluster{t: t, network: memnet.New(sysclock.New()), nodes: map[int32]*node{}}
 	c.serve(1, mustStart(t, disk, 1, func(cfg *Config) {
-		change(cfg)
 		cfg.Network, cfg.Alone, cfg.Endpoints[0].Host = c.network, true, "n1"
+		change(cfg)
 		cfg.Addresses = func(id int32) []string {
 			if id == unaddressed {
 				return nil

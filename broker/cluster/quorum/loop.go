@@ -242,9 +242,7 @@ func (l *loop) tick() time.Duration {
 	if l.leadership != nil && (l.raft().State() != raft.Leader || l.raft().CurrentTerm() != l.leadership.term) {
 		l.resign()
 	}
-	if l.leadership != nil {
-		l.watchCommits(t.Mono)
-	}
+	l.watchCommits(t.Mono)
 	if l.leadership == nil {
 		l.machine.StandBy(t)
 		l.watchStepBack(t.Mono)

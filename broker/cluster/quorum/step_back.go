@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 	"time"
@@ -49,29 +50,47 @@ type stepBack struct {
 	// unfitUntil is the end of the abstention after a fault of this node.
 	unfitUntil clock.Mono
 	commits    patience.Timeout
+	// electedAt is when this voter was first seen to lead without a commit in its term, or 0.
+	electedAt clock.Mono
 }
 
 // watchCommits gives up the leadership if no proposal commits although the other voters respond and are a majority.
 // Small heartbeats can pass where entries do not, as with a wrong MTU.
 func (l *loop) watchCommits(now clock.Mono) {
-	o, s := l.leadership, &l.stepBack
-	waited := now.Sub(o.progressAt)
-	if len(o.proposals) == 0 || waited < s.commits.At(now) {
+	s := &l.stepBack
+	waited, term := l.waitForCommit(now)
+	if waited < s.commits.At(now) {
 		return
-	}
-	if l.cfg.Holder.Load().Offset() >= o.proposals[0].base {
-		return // it has committed while the loop was busy
 	}
 	majority, delay := l.otherResponders()
 	if !majority || waited < s.commits.At(now)+delay {
 		return
 	}
 	s.commits.Failed(now)
+	s.electedAt = 0
 	s.unfitUntil = now.Add(unfitAbstention)
 	mark.Hit("quorum.commits-stuck")
 	l.cfg.Events.Emit(CommitsStuck{Waited: waited})
-	l.resign()
-	l.inst.Load().transport.Abdicate(o.term)
+	if l.leadership != nil {
+		l.resign()
+	}
+	l.inst.Load().transport.Abdicate(term)
+}
+
+// waitForCommit returns how long this voter has waited for a commit as the leader, or 0, and its term. That includes
+// the time before its activation, because an entry of an earlier term can be stuck too.
+func (l *loop) waitForCommit(now clock.Mono) (waited time.Duration, term uint64) {
+	o, s, r := l.leadership, &l.stepBack, l.raft()
+	if o == nil && l.electing && !l.stalled && r.State() == raft.Leader && r.CommitIndex() < r.LastIndex() {
+		s.electedAt = cmp.Or(s.electedAt, now)
+		return now.Sub(s.electedAt), r.CurrentTerm()
+	}
+	s.electedAt = 0
+	// A proposal may have committed while the loop was busy.
+	if o == nil || len(o.proposals) == 0 || l.cfg.Holder.Load().Offset() >= o.proposals[0].base {
+		return 0, 0
+	}
+	return now.Sub(o.progressAt), o.term
 }
 
 // noteCommit records that the oldest proposal has committed.
