@@ -63,7 +63,8 @@ func (b *Broker) topicConfig(img *metaimage.Image, topic string) shard.TopicConf
 		Replica: replica.Config{
 			Log: log, Durability: t.Durability, MinISR: t.MinInsync(replicas), FlushMessages: t.FlushMessages, FlushMs: max(t.FlushMs, 1),
 			RetentionCheck: b.cfg.Settings.RetentionCheck, LagMax: b.cfg.Settings.ReplicaLagMax, ArrivalMax: b.cfg.Settings.ReplicaLagMax / arrivalShare,
-			Tier: tierConfig(layers, &t), Out: b.cfg.Tuning.Out,
+			NeededLag: b.cfg.Settings.NeededReplicaLag,
+			Tier:      tierConfig(layers, &t), Out: b.cfg.Tuning.Out,
 			ProducerCheck: cmp.Or(b.cfg.Tuning.ProducerCheck, b.cfg.Settings.ProducerCheck),
 		},
 		Options: logdir.Options{

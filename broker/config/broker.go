@@ -117,6 +117,7 @@ type Broker struct {
 	ClockDifferenceMax  time.Duration // moldau.clock.difference.max.ms
 	RequestTimeout      time.Duration // request.timeout.ms, for requests that the node sends
 	ReplicaLagMax       time.Duration // replica.lag.time.max.ms
+	NeededReplicaLag    time.Duration // added to its default for a follower that min.insync.replicas needs
 
 	MetadataSnapshotBytes    int64         // metadata.log.max.record.bytes.between.snapshots
 	MetadataSnapshotInterval time.Duration // metadata.log.max.snapshot.interval.ms, 0 for never
@@ -282,6 +283,9 @@ func (b *Broker) fill(l Layers) {
 	b.ClockDifferenceMax = ms("moldau.clock.difference.max.ms")
 	b.RequestTimeout = ms("request.timeout.ms")
 	b.ReplicaLagMax = ms("replica.lag.time.max.ms")
+	if _, explicit := b.Static["replica.lag.time.max.ms"]; !explicit {
+		b.NeededReplicaLag = 2 * b.ReplicaLagMax
+	}
 	b.MetadataSnapshotBytes = v("metadata.log.max.record.bytes.between.snapshots").Int
 	b.MetadataSnapshotInterval = ms("metadata.log.max.snapshot.interval.ms")
 

@@ -178,7 +178,8 @@ func (r *Replica) dueISR(now Times) (isr, whole []int32) {
 		if member && complete && slices.Contains(r.role.Doubted, b) {
 			whole = append(whole, b)
 		}
-		keepsUp := f.durable >= r.leo || now.Mono.Sub(f.caughtUp) <= r.cfg.LagMax-r.cfg.LagMax/removalShare
+		allowed := r.cfg.LagMax - r.cfg.LagMax/removalShare + r.furtherLag(f)
+		keepsUp := f.durable >= r.leo || now.Mono.Sub(f.caughtUp) <= allowed
 		fetches := r.heardRecently(now, f)
 		if keepsUp && (member || complete && fetches && r.role.Addable[i]) {
 			isr = append(isr, b)

@@ -64,7 +64,7 @@ func (r *Replica) appendFollower(b []byte, f *follower, now clock.Mono) []byte {
 	if f.durable >= r.leo {
 		return b // its lag timer starts when LEO advances
 	}
-	age := func(t clock.Mono) int64 { return int64(min(now.Sub(t), r.cfg.LagMax+1)) }
+	age := func(t clock.Mono) int64 { return int64(min(now.Sub(t), r.cfg.LagMax+r.cfg.NeededLag+1)) }
 	b = appendInts(b, age(f.caughtUp))
 	if f.target == math.MaxInt64 {
 		return append(b, 0)

@@ -2,10 +2,12 @@ package replica
 
 import (
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/clock"
 )
 
 // leaderOfTen returns a leader with ten committed records of 100 bytes. Broker 2 is the other replica.
@@ -118,5 +120,24 @@ func TestFollowerJoinsOnlyWithARecentPosition(t *testing.T) {
 	fetchAtTen(r, later, ready)
 	if len(ready.Proposals) != 1 {
 		t.Errorf("with a new position: got the proposals %v", ready.Proposals)
+	}
+}
+
+func TestNeededFollowerMayLagLonger(t *testing.T) {
+	const further = 2 * LagMaxDefault
+	for minISR, allowed := range map[int]time.Duration{1: LagMaxDefault, 2: LagMaxDefault + further} {
+		r, ready := leaderOfTen(func(role *Role) { role.ISR, role.MinISR = []int32{1, 2}, minISR })
+		r.cfg.NeededLag = further
+		fetchAtTen(r, Times{}, ready)
+		record := Produce{Acks: AcksAll, LeaderEpoch: NoEpoch, Batch: seglog.Batch{ProducerID: -1, Size: 100}}
+		record.Data = buffer.Own(make([]byte, record.Batch.Size))
+		r.Produce(Times{}, record, ready)
+		r.Done(Times{}, seglog.Done{Kind: seglog.Durable, UpTo: 11}, ready)
+		for want, lag := range []time.Duration{allowed - LagMaxDefault/2, allowed} {
+			r.Tick(Times{Mono: clock.Mono(lag)}, ready)
+			if len(ready.Proposals) != want {
+				t.Errorf("min.insync.replicas=%d, after %v: got the proposals %v", minISR, lag, ready.Proposals)
+			}
+		}
 	}
 }

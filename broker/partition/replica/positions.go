@@ -3,6 +3,7 @@ package replica
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
@@ -217,7 +218,15 @@ func (r *Replica) markCaughtUp(now Times) {
 // allowed lag. Appends wait for the follower until the image shows its removal. LagMax includes the
 // time that this takes.
 func (r *Replica) lags(now Times, f *follower) bool {
-	return f.durable < r.leo && now.Mono.Sub(f.caughtUp) > r.cfg.LagMax-r.cfg.LagMax/removalShare
+	return f.durable < r.leo && now.Mono.Sub(f.caughtUp) > r.cfg.LagMax-r.cfg.LagMax/removalShare+r.furtherLag(f)
+}
+
+// furtherLag returns the time by which a follower may exceed LagMax.
+func (r *Replica) furtherLag(f *follower) time.Duration {
+	if len(r.role.ISR) == r.role.MinISR && r.inISR(f.broker) {
+		return r.cfg.NeededLag
+	}
+	return 0
 }
 
 // Followers returns the leader's state of each follower, in the order of Replicas. It returns nil

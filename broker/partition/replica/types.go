@@ -32,6 +32,9 @@ type Config struct {
 	// LagMax is the time within which a lagging follower leaves the ISR (replica.lag.time.max.ms).
 	// 0 means LagMaxDefault.
 	LagMax time.Duration
+	// NeededLag is the further lag of a follower without which the ISR would be too small. Its removal would
+	// let no append succeed, and its return takes two more commits of the controller.
+	NeededLag time.Duration
 	// ArrivalMax is the maximum lag at which the high watermark waits for a follower outside the
 	// ISR to join. If it is 0, the high watermark does not wait. That is also safe, and it lets the
 	// model checker, in which almost no time passes, reach more states.
