@@ -103,6 +103,13 @@ func TestCleanRestartClearsTheRecord(t *testing.T) {
 	f.wantDemotion(peerhealth.NotSlow)
 }
 
+func TestOneShortAndOneLongFailureAreTolerated(t *testing.T) {
+	f := fixtureWithFifth(t, metaimage.LevelNewest)
+	f.interruptFifth(500 * time.Millisecond)
+	f.interruptFifth(2 * time.Second)
+	f.wantDemotion(peerhealth.NotSlow)
+}
+
 func TestDampingBeforeLevel5UsesAKnownCause(t *testing.T) {
 	f := fixtureWithFifth(t, metaimage.LevelNewest-1)
 	f.interruptFifth(10 * time.Second)

@@ -8,13 +8,15 @@ import (
 )
 
 const (
-	// A failure adds a penalty, which elapses in real time. A broker is unstable while it exceeds longPenalty. That
-	// takes two long failures within 90 seconds, or short ones that are less than 15 seconds apart.
+	// A failure adds a penalty, which elapses in real time. A broker is unstable while it exceeds unstableAbove. That
+	// takes two long failures within 75 seconds, or short ones that are less than 15 seconds apart.
 	shortPenalty = 15 * time.Second
 	longPenalty  = 90 * time.Second
 	// A crash delays writes only briefly, so it takes three of them within 45 seconds.
-	crashPenalty = longPenalty / 2
-	penaltyMax   = 2 * longPenalty
+	crashPenalty = 50 * time.Second
+	// unstableAbove tolerates one long and one short failure, which the controller's own links may have caused.
+	unstableAbove = longPenalty + shortPenalty
+	penaltyMax    = 2 * longPenalty
 	// longFailure is the shortest failure with the long penalty.
 	longFailure = time.Second
 	// actWithin is the time after a failure in which it can cause a demotion.
@@ -67,7 +69,7 @@ func (r *Record) Penalty(now clock.Mono) time.Duration { return max(r.penaltyEnd
 // Unstable reports whether the broker has just failed again. worstPeer is the highest penalty of another broker.
 // If all brokers fail alike, none is at fault.
 func (r *Record) Unstable(now clock.Mono, worstPeer time.Duration) bool {
-	return r.Since(now) < actWithin && r.Penalty(now) > max(longPenalty, 2*worstPeer)
+	return r.Since(now) < actWithin && r.Penalty(now) > max(unstableAbove, 2*worstPeer)
 }
 
 // Since returns the time since the last failure, or Never.
