@@ -46,6 +46,7 @@ func (m *Machine) heartbeat(t Times, req *kmsg.BrokerHeartbeatRequest) ([]metare
 	}
 	if s.expired && b.Fenced {
 		m.noteFailure(t, s, t.Mono.Sub(s.lastContact))
+		s.returnedAt = t.Mono
 	}
 	if req.CurrentMetadataOffset > s.offset || req.CurrentMetadataOffset >= m.img.Offset() {
 		s.advancedAt = t.Mono

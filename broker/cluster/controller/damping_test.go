@@ -110,6 +110,18 @@ func TestOneShortAndOneLongFailureAreTolerated(t *testing.T) {
 	f.wantDemotion(peerhealth.NotSlow)
 }
 
+// This controller's links are what the failures of most brokers have in common.
+func TestControllerThatLosesMostBrokersBlamesNone(t *testing.T) {
+	f := fixtureWithFifth(t, metaimage.LevelNewest)
+	f.run(500*time.Millisecond, reports{1: fast, 5: fast})
+	f.interruptFifth(2 * time.Second)
+	f.interruptFifth(2 * time.Second)
+	f.wantDemotion(peerhealth.NotSlow)
+	f.run(commonCauseWithin, withFifth)
+	f.interruptFifth(2 * time.Second)
+	f.wantDemotion(peerhealth.Unstable)
+}
+
 func TestDampingBeforeLevel5UsesAKnownCause(t *testing.T) {
 	f := fixtureWithFifth(t, metaimage.LevelNewest-1)
 	f.interruptFifth(10 * time.Second)

@@ -17,6 +17,9 @@ import (
 // demoteAfter is how long a broker must be slow before it is demoted.
 const demoteAfter = 4 * time.Second
 
+// commonCauseWithin is the time in which the expired sessions of several brokers suggest a common cause.
+const commonCauseWithin = 30 * time.Second
+
 // reviewDemotions starts or ends one demotion (rule C5).
 func (x *decisionBuilder) reviewDemotions(t Times) {
 	if x.img.Outdated() { // an older leader would add the broker to the ISR again
@@ -82,10 +85,29 @@ func (x *decisionBuilder) demotionCause(t Times, s *session, lasted time.Duratio
 	if !s.record.Unstable(t.Mono, 0) || !s.record.Unstable(t.Mono, x.worstPenalty(t, s)) {
 		return peerhealth.NotSlow
 	}
+	if x.lostMostOthers(t, s) {
+		return peerhealth.NotSlow
+	}
 	if x.img.Level() < clusterlevel.Version06 { // 0.5.0 does not know the cause
 		return peerhealth.SlowNetwork
 	}
 	return peerhealth.Unstable
+}
+
+// lostMostOthers reports whether most of the other brokers on other nodes have recently returned from an expired
+// session. This controller's links are then the more probable cause.
+func (x *decisionBuilder) lostMostOthers(t Times, except *session) bool {
+	var lost, steady int
+	for id := range x.img.Brokers() {
+		switch s := x.liveSession(id); {
+		case s == nil, s == except, id == x.m.cfg.NodeID:
+		case s.returnedAt != 0 && t.Mono.Sub(s.returnedAt) < commonCauseWithin:
+			lost++
+		default:
+			steady++
+		}
+	}
+	return lost > steady
 }
 
 // worstPenalty returns the highest penalty of a broker that is not demoted, except one.

@@ -61,7 +61,9 @@ type session struct {
 	extension time.Duration
 	// expired is set from the expiry of the session until the next heartbeat.
 	expired bool
-	record  peerhealth.Record
+	// returnedAt is when the broker last returned from an expired session, or 0.
+	returnedAt clock.Mono
+	record     peerhealth.Record
 	// advancedAt is the last time at which the broker had applied all metadata, or more than before.
 	advancedAt clock.Mono
 }
