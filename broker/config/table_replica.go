@@ -56,7 +56,8 @@ func replicaEntries() []Entry {
 			Doc: "The interval between updates of the high watermark checkpoint."},
 		{Name: "replica.lag.time.max.ms", Type: Long, Scope: ScopeBroker, Default: value("5000"), Importance: High,
 			Kafka: kafkaDefault("30000"), Reason: "A lagging replica delays writes with acks=all for this long.",
-			Doc: "The maximum time that a follower may lag behind the leader. By the end of this time the follower has been removed from the ISR, and writes no longer wait for it. " +
+			Doc: "The maximum time that a follower may lag behind the leader. By the end of this time the " +
+				"follower has been removed from the ISR, and writes no longer wait for it. " +
 				"Unless this property is set, a follower may lag three times as long if the ISR would be smaller " +
 				"than min.insync.replicas without it."},
 		{Name: "replica.selector.class", Type: String, Scope: ScopeBroker, Importance: Medium,

@@ -38,8 +38,8 @@ func (c *narrowConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// TestLeaderWithoutAFirstCommitGivesWay covers a voter that wins an election with an entry that it cannot send. It never
-// becomes the active controller, and its heartbeats keep the others from standing.
+// TestLeaderWithoutAFirstCommitGivesWay covers a voter that wins an election with an entry that it cannot send.
+// It never becomes the active controller, and its heartbeats keep the others from standing.
 func TestLeaderWithoutAFirstCommitGivesWay(t *testing.T) {
 	const packetBytes = 1000
 	for outage := 300 * time.Millisecond; outage < 1500*time.Millisecond; outage += 200 * time.Millisecond {

@@ -81,7 +81,8 @@ func (l *loop) watchCommits(now clock.Mono) {
 // the time before its activation, because an entry of an earlier term can be stuck too.
 func (l *loop) waitForCommit(now clock.Mono) (waited time.Duration, term uint64) {
 	o, s, r := l.leadership, &l.stepBack, l.raft()
-	if o == nil && l.electing && !l.stalled && r.State() == raft.Leader && r.CommitIndex() < r.LastIndex() {
+	activating := o == nil && l.electing && !l.stalled
+	if activating && r.State() == raft.Leader && r.CommitIndex() < r.LastIndex() {
 		s.electedAt = cmp.Or(s.electedAt, now)
 		return now.Sub(s.electedAt), r.CurrentTerm()
 	}
