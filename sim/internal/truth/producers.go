@@ -172,8 +172,15 @@ func (p *partition) producerError(want *producer, got *probe.Producer, cached in
 		return "batches are missing"
 	}
 	for i := 1; i <= compared; i++ {
-		if b := want.batches[len(want.batches)-i]; got.Batches[len(got.Batches)-i] != (probe.Batch{First: b.base, Last: b.end - 1, LastSequence: b.lastSequence}) {
-			return fmt.Sprintf("the batch at offset %d differs", b.base)
+		matches := func(b *batch) bool {
+			exact := probe.Batch{First: b.base, Last: b.end - 1, LastSequence: b.lastSequence}
+			return got.Batches[len(got.Batches)-i] == exact
+		}
+		// A truncation restores only the intact batches, so an earlier one can follow a corrupt one in the cache.
+		restored := i > max(1, want.batchesAfter(p.shortened[got.ID]))
+		at := len(want.batches) - i
+		if !matches(want.batches[at]) && !(restored && slices.ContainsFunc(want.batches[:at], matches)) {
+			return fmt.Sprintf("the batch at offset %d differs", want.batches[at].base)
 		}
 	}
 	return ""
