@@ -12,12 +12,14 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // TestViewOfDocuments follows the advice with which SQL rejects the events of MongoDB as a captured table.
 func TestViewOfDocuments(t *testing.T) {
+	peer.Heavy(t)
 	ctx := t.Context()
 	check := func(_ any, err error) {
 		t.Helper()
