@@ -191,11 +191,11 @@ func (w *watcher) header() raft.RPCHeader {
 // sendPreVotes sends Raft's own pre-vote request to the other voters, except those with an
 // outstanding request. An abstaining voter claims an empty log, which tells them not to wait for its turn.
 func (w *watcher) sendPreVotes(voters []string, term uint64) {
-	passes := w.t.abstaining()
+	now, passes := w.clock.Mono(), w.t.abstaining()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if passes {
-		w.watch.Pass(w.clock.Mono())
+		w.watch.Pass(now)
 	}
 	for _, voter := range voters {
 		id := raft.ServerID(voter)
