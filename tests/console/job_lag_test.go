@@ -45,7 +45,11 @@ func TestJobsHaveNoLag(t *testing.T) {
 			t.Errorf("%s has a job as a consumer", name)
 		}
 	}
-	groups := l.get("/groups?internal=1")
+	var groups string
+	wait.True(t, waitTimeout, "the consumer's lag is known", func() bool {
+		groups = l.get("/groups?internal=1")
+		return !strings.Contains(groups, `"lag":-1`) && strings.Contains(groups, `"lag":3`)
+	})
 	if !strings.Contains(groups, "a.dlq.moldau-") || strings.Count(groups, `"lag":3`) != 1 {
 		t.Errorf("want a lag only for the consumer: %s", groups)
 	}
