@@ -52,9 +52,9 @@ func TestLeaderWithoutAFirstCommitGivesWay(t *testing.T) {
 			large.Listeners[0].Host = strings.Repeat("h", packetBytes)
 			limit.Store(0)
 			response := c.nodes[1].send(large)
-			time.Sleep(outage) // virtual time
+			time.Sleep(outage) // virtual time, in which the leader loses its lease
 			limit.Store(packetBytes)
-			time.Sleep(15 * time.Second)
+			time.Sleep(15 * time.Second) // virtual time, in which a stuck leader must give way
 			<-response
 			leader := c.nodes[2].describe().LeaderID
 			if leader != 2 && leader != 3 {

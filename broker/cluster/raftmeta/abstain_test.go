@@ -48,7 +48,7 @@ func TestAbstentionEndsIfNobodyElseCanWin(t *testing.T) {
 }
 
 // TestRestartedVoterDelaysNobody covers a voter with the first turn and a shorter log that knows no leader. It waits in
-// vain for the response of the paused leader, and must not reject the other voter meanwhile.
+// vain for the response of the paused leader, and must not reject the other voter during that time.
 func TestRestartedVoterDelaysNobody(t *testing.T) {
 	for lead := time.Duration(0); lead < silenceMax; lead += silenceMax / 10 {
 		synctest.Test(t, func(t *testing.T) {

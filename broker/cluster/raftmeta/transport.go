@@ -148,7 +148,7 @@ func (t *Transport) Abstain(abstains bool) { t.abstains.Store(abstains) }
 // RequestPreVote asks a voter whether it would vote for this one.
 func (t *Transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if t.abstaining() {
-		return nil // as if the voter had refused
+		return nil // as if the voter had rejected it
 	}
 	return t.report(id, t.preVote(id, args, resp))
 }

@@ -189,7 +189,7 @@ func (w *watcher) header() raft.RPCHeader {
 }
 
 // sendPreVotes sends Raft's own pre-vote request to the other voters, except those with an
-// outstanding request. An abstaining voter claims an empty log, which tells them not to wait for its turn.
+// outstanding request. An abstaining voter claims an empty log, so that they do not wait for its turn.
 func (w *watcher) sendPreVotes(voters []string, term uint64) {
 	now, passes := w.clock.Mono(), w.t.abstaining()
 	w.mu.Lock()

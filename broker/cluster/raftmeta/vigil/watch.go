@@ -244,7 +244,8 @@ func (w *Watch) Refused(now clock.Mono) {
 	if w.leader == "" { // one of the others is probably the lost leader, which never responds
 		responsive--
 	}
-	if w.rejections++; w.rejections > responsive-w.need {
+	w.rejections++
+	if w.rejections > responsive-w.need {
 		w.asking = now // a majority is impossible, so let the others try
 	}
 }
