@@ -449,20 +449,39 @@ func TestProducerWithinAGapInDeletedSegments(t *testing.T) {
 // TestCoordinatorEpochOfADeletedMarker loses power after a truncation has voided the resume point. The
 // first segment has no snapshot, so only the marks know the coordinator that wrote the deleted marker.
 func TestCoordinatorEpochOfADeletedMarker(t *testing.T) {
+	t.Run("in the first segment", func(t *testing.T) { checkCoordinatorEpoch(t, false) })
+	t.Run("after a deleted segment that still has its file", func(t *testing.T) { checkCoordinatorEpoch(t, true) })
+}
+
+func checkCoordinatorEpoch(t *testing.T, deleteLater bool) {
 	fsys := memfs.New()
 	w := newWorld(t, fsys, nil)
 	l := w.openWith(0, 0, 0)
 	defer func() { _ = w.d.Close(false, 0) }()
 	l.transact(seglog.MarkerAbort, "", "")
 	base := l.roll()
+	bases := []int64{base}
+	w.settle()
+	l.deleteClosed()
+	if deleteLater {
+		l.append(1, 50)
+		base = l.roll()
+		bases = append(bases, base)
+	}
 	l.transact(seglog.NoMarker, "", "open")
 	l.append(1, 50)
 	w.settle()
-	l.deleteClosed()
 	w.checkpoint(true)
 	w.drain()
 	l.truncate(base + 1)
-	if err := errors.Join(fsys.Remove(l.p.path()+"/"+seglog.FileName(base, seglog.SnapshotSuffix)), fsys.SyncDir(l.p.path()), fsys.SyncDir("/")); err != nil {
+	if deleteLater {
+		l.deleteClosed()
+		w.settle()
+	}
+	for _, b := range bases {
+		_ = fsys.Remove(l.p.path() + "/" + seglog.FileName(b, seglog.SnapshotSuffix)) // a deletion may have removed it
+	}
+	if err := errors.Join(fsys.SyncDir(l.p.path()), fsys.SyncDir("/")); err != nil {
 		t.Fatal(err)
 	}
 	cfg := w.cfg

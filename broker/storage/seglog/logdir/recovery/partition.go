@@ -34,10 +34,13 @@ type partition struct {
 	// than a snapshot.
 	producers   []seglog.ProducerEntry
 	producersTo int64
-	synced      int64 // S
-	start       int64 // log start
-	entries     []journal.Item
-	touched     bool
+	// marked holds the producers of a discarded resume point. A scan of deleted segments replaces
+	// producers with an earlier state, which can lack the coordinator epochs that these have.
+	marked  []seglog.ProducerEntry
+	synced  int64 // S
+	start   int64 // log start
+	entries []journal.Item
+	touched bool
 	// restarted is set if the journal shows that the log restarted at its log start offset. If a crash
 	// interrupted the restart, the leader epoch file still describes the old log.
 	restarted bool
@@ -259,6 +262,7 @@ func (p *partition) prove() {
 func (p *partition) dropResume() {
 	if x := p.resume; x != nil {
 		p.resume, p.producers, p.producersTo = nil, x.Producers, x.End
+		p.marked = p.producers
 	}
 }
 
@@ -270,6 +274,7 @@ func (p *partition) cutResume(offset int64) {
 	}
 	if p.producersTo > offset {
 		p.producers, p.producersTo = seglog.ProducersBelow(p.producers, offset), offset
+		p.marked = p.producers
 	}
 }
 

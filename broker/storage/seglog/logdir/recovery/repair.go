@@ -53,7 +53,7 @@ func (p *partition) repair(s *scanned) (seglog.State, error) {
 	}
 	if p.resume == nil { // the files may predate a restart, and then only the restart file lists the earlier producers
 		s.producers.Add(p.restartProducers(p.start))
-		s.producers.AdoptCoordinatorEpochs(p.producers)
+		s.producers.AdoptCoordinatorEpochs(p.marked)
 	}
 	if p.readErr != nil {
 		return seglog.State{}, p.readErr
