@@ -20,8 +20,13 @@ func processAlerts() []alert {
 	const target, labels = `instance="a",job="sql"`, `instance="a" job="sql"`
 	services := "up{" + serviceJobs() + "}"
 	return []alert{
-		{"MoldauServiceDown", services + ` == 0 unless max_over_time(up{optional="true"}[1d]) == 0`, "1m", "critical", "Service {{ $labels.job }} at {{ $labels.instance }} is unreachable",
-			"Prometheus cannot scrape the service. Either the service is down, or the scrape's address, certificate or credentials are wrong. A target with the label optional is reported only if it was up within the last day.",
+		{"MoldauServiceDown", services + ` == 0 unless max_over_time(up{optional="true"}[1d]) == 0 ` +
+			`unless on (cluster, host) up{job="moldau",host!=""} == 0`,
+			"1m", "critical", "Service {{ $labels.job }} at {{ $labels.instance }} is unreachable",
+			"Prometheus cannot scrape the service. " +
+				"Either the service is down, or the scrape's address, certificate or credentials are wrong. " +
+				"A target with the label optional is reported only if it was up within the last day. " +
+				"If a node with the same label host is down too, only MoldauNodeDown fires.",
 			"The page Status > Targets of Prometheus shows the error. `moldau doctor` shows why a service of a node has exited. If you have removed the service, export the configuration again.",
 			`up{` + target + `}`, labels},
 		{"MoldauServiceCrashed", `increase(moldau_service_exits_total[10m]) > 0`, "0m", "warning", "Service {{ $labels.service }} of {{ $labels.instance }} has exited",
@@ -44,6 +49,13 @@ func processAlerts() []alert {
 			"The scrape has no credentials, or its user may not describe the cluster. The service reports totals, so other alerts show (hidden) instead of the name of a connector, query or topic.",
 			"Give the scrape a token or a user. See the section Secure the metrics in docs/how-to/monitor-with-prometheus.md.",
 			`moldau_scrape_reduced{` + target + `}`, labels},
+		{"MoldauClustersShareLabel", `sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount) > 1`,
+			"10m", "warning", "{{ $value }} clusters have the same label",
+			"Several active controllers have the same value of the label cluster, or none. " +
+				"A healthy cluster can then hide the failure of another one.",
+			"Give each cluster its own value. " +
+				"See the section Monitor several clusters in docs/how-to/monitor-with-prometheus.md.",
+			`kafka_controller_kafkacontroller_activecontrollercount{instance="a"}`, ""},
 		{"MoldauCertificateExpiring", `moldau_certificate_not_after_seconds - time() < 14 * 86400`, "5m", "warning", "A certificate of {{ $labels.instance }} expires within 14 days",
 			"Clients, other nodes and Prometheus will reject the listener's certificate when it has expired.",
 			"Replace the certificate's file. The node reloads it without a restart.",

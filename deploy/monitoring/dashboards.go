@@ -33,6 +33,10 @@ type row struct {
 	panels []panel
 }
 
+// inCluster limits an expression to the cluster of the dashboard's selector. The selector is empty if the targets
+// have no label cluster, and then matches them all.
+func inCluster(expr string) string { return Scope(expr, `cluster="$cluster"`) }
+
 // node is the label matcher for the dashboard's node selector.
 const node = `instance=~"$instance"`
 
@@ -126,15 +130,16 @@ func dashboards() []dashboard {
 }
 
 // Expressions returns the PromQL expressions of all dashboards, keyed by dashboard and panel title,
-// with Grafana's variables substituted.
-func Expressions() map[string][]string {
+// with Grafana's variables substituted for one cluster.
+func Expressions(cluster string) map[string][]string {
+	variables := strings.NewReplacer("$__rate_interval", "30s", "$instance", ".+", "$cluster", cluster)
 	out := map[string][]string{}
 	for _, d := range dashboards() {
 		for _, r := range d.rows {
 			for _, p := range r.panels {
 				for _, q := range p.queries {
 					name := d.title + ": " + p.title
-					out[name] = append(out[name], strings.NewReplacer("$__rate_interval", "30s", "$instance", ".+").Replace(q.expr))
+					out[name] = append(out[name], variables.Replace(inCluster(q.expr)))
 				}
 			}
 		}
@@ -165,7 +170,10 @@ func (d *dashboard) render() ([]byte, error) {
 			}
 			var targets []object
 			for i, q := range p.queries {
-				targets = append(targets, object{"refId": string(rune('A' + i)), "expr": q.expr, "legendFormat": q.legend, "datasource": source, "editorMode": "code", "range": true})
+				targets = append(targets, object{
+					"refId": string(rune('A' + i)), "expr": inCluster(q.expr), "legendFormat": q.legend,
+					"datasource": source, "editorMode": "code", "range": true,
+				})
 			}
 			steps := []object{{"color": "green", "value": nil}}
 			if p.least > 0 {
@@ -187,13 +195,18 @@ func (d *dashboard) render() ([]byte, error) {
 	variable := func(name, label, kind string, query any) object {
 		return object{"name": name, "label": label, "type": kind, "query": query}
 	}
-	instances := variable("instance", "Node", "query", "label_values(kafka_server_kafkaserver_brokerstate, instance)")
+	clusters := variable("cluster", "Cluster", "query", "label_values(up{"+allJobs()+"}, cluster)")
+	clusters["datasource"], clusters["refresh"], clusters["sort"] = source, 2, 1
+	nodes := inCluster("label_values(kafka_server_kafkaserver_brokerstate, instance)")
+	instances := variable("instance", "Node", "query", nodes)
 	instances["datasource"], instances["includeAll"], instances["multi"], instances["refresh"], instances["allValue"] = source, true, true, 2, ".+"
 	instances["current"] = object{"text": "All", "value": "$__all"}
 	text, err := json.MarshalIndent(object{
 		"uid": d.id, "title": d.title, "description": d.description, "tags": []string{"moldau", "kafka"}, "timezone": "browser", "schemaVersion": 39, "editable": true,
 		"refresh": "10s", "time": object{"from": "now-1h", "to": "now"}, "panels": panels, "annotations": object{"list": []any{}},
-		"templating": object{"list": []object{variable("datasource", "Prometheus", "datasource", "prometheus"), instances}},
+		"templating": object{"list": []object{
+			variable("datasource", "Prometheus", "datasource", "prometheus"), clusters, instances,
+		}},
 	}, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("dashboard %s: %w", d.id, err)

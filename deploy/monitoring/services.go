@@ -15,7 +15,7 @@ func perSecond(metric string) string { return "rate(" + metric + "[$__rate_inter
 // servicesDashboard returns the dashboard for all processes, and for the services without their own dashboard.
 func servicesDashboard() dashboard {
 	const byProcess, byInstance = "{{job}} {{instance}}", "{{instance}}"
-	all := "{" + allJobs(operatorJob) + "}"
+	all := `{cluster=~"$cluster|",` + allJobs(operatorJob) + "}" // the operator belongs to no cluster
 	return dashboard{"moldau-services", "Moldau / Services", "State, resources and HTTP requests of all processes, and the Schema Registry, the REST Proxy and the balancer.", []row{
 		{"Processes", []panel{
 			problems("Nodes down", `sum(1 - up{job="moldau"})`),

@@ -3,12 +3,16 @@ package monitoring
 func tierAlerts() []alert {
 	const manual = " See the section Troubleshooting in docs/how-to/tiered-storage.md."
 	return []alert{
-		{"MoldauStoreUnavailable", `min by (instance) (moldau_tier_disk_seconds_left) and on (instance) moldau_store_up == 0`, "2m", "warning",
+		{"MoldauStoreUnavailable",
+			`min by (cluster, instance) (moldau_tier_disk_seconds_left) ` +
+				`and on (cluster, instance) moldau_store_up == 0`,
+			"2m", "warning",
 			"{{ $labels.instance }} cannot use the object store, and its disks will last {{ $value | humanizeDuration }}",
 			"The broker cannot upload records or read uploaded records. Writes and replication continue until a disk is full. The forecast assumes the recent write rate.",
 			"The log event store-unavailable shows the cause." + manual + runbook("Lost store"),
 			`moldau_tier_disk_seconds_left{instance="a",logdirectory="/data"}`, `instance="a"`},
-		{"MoldauTierUploadsLate", `max by (instance) (moldau_tier_upload_lag_seconds) > 600`, "5m", "warning",
+		{"MoldauTierUploadsLate", `max by (cluster, instance) (moldau_tier_upload_lag_seconds) > 600`,
+			"5m", "warning",
 			"An upload on {{ $labels.instance }} is {{ $value | humanizeDuration }} late",
 			"A tiered partition has records to upload, but has not completed an upload for ten minutes. The records stay on disk until then.",
 			"Run `moldau topic storage`, and look for the log event tier-update-failed." + manual,
@@ -25,13 +29,16 @@ func tierAlerts() []alert {
 			"Add disk space, and restore the access to the store. Then run `moldau store rebuild` for the topics in " +
 				"the log event tier-unconfirmed-segments-removed." + manual + runbook("Lost store"),
 			`moldau_tier_unconfirmed_removals_total{instance="a"}`, `instance="a"`},
-		{"MoldauTierRecordsSetAside", `sum by (topic) (moldau_tier_set_aside_objects) > 0`, "1m", "warning",
+		{"MoldauTierRecordsSetAside", `sum by (cluster, topic) (moldau_tier_set_aside_objects) > 0`,
+			"1m", "warning",
 			"Topic {{ $labels.topic }} has lost records, which are set aside",
 			"The object store had records beyond the end of the log, after a restore, a recovery of the quorum or an unclean election. Consumers do not receive them.",
 			"Produce the records that you need again, and then delete their objects. See the section Records that are set aside in docs/how-to/tiered-storage.md.",
 			`moldau_tier_set_aside_objects{instance="a",topic="t"}`, `topic="t"`},
 		// A slow store passes each probe, which removes the gauge until the next bundle is late.
-		{"MoldauStorePathFallback", `max by (instance) (max_over_time(moldau_replication_store_fallback_seconds[2m])) > 60`, "5m", "warning",
+		{"MoldauStorePathFallback",
+			`max by (cluster, instance) (max_over_time(moldau_replication_store_fallback_seconds[2m])) > 60`,
+			"5m", "warning",
 			"{{ $labels.instance }} replicates over the network instead of the object store",
 			"The object store fails or is too slow for the topics with moldau.replication.path=store. Their records are safe, but their traffic between zones is billed.",
 			"The log event store-path-fallback shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md.",

@@ -244,7 +244,7 @@ func TestChartRulesSelectOneCluster(t *testing.T) {
 	for _, expr := range regexp.MustCompile(`expr: .*`).FindAllString(string(source), -1) {
 		want += strings.Count(expr, "moldau_") + strings.Count(expr, "kafka_") + strings.Count(expr, "up{")
 	}
-	if got := strings.Count(rules, `{moldau_cluster="`+r.Name+`/moldau"`); got != want || want == 0 {
+	if got := strings.Count(rules, `{cluster="`+r.Name+`/moldau"`); got != want || want == 0 {
 		t.Errorf("%d of %d selectors have the cluster's label", got, want)
 	}
 }

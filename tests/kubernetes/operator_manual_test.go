@@ -95,7 +95,7 @@ func operatorMonitorsAndPrunes(t *testing.T, o operated) {
 	for _, kind := range []string{"podmonitors", "networkpolicies", "poddisruptionbudgets"} {
 		o.Await(kind, names, "demo-balancer demo-connect demo-console demo-nodes demo-registry demo-rest demo-sql")
 	}
-	if rules := o.Get("prometheusrule/demo", "{..expr}"); !strings.Contains(rules, `{moldau_cluster="`+o.Name+`/demo"`) {
+	if rules := o.Get("prometheusrule/demo", "{..expr}"); !strings.Contains(rules, `{cluster="`+o.Name+`/demo"`) {
 		t.Errorf("the alerts are not limited to the cluster: %s", rules)
 	}
 	// These scrapes use the name, the CA and the token of the PodMonitor.

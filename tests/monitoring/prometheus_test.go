@@ -102,7 +102,7 @@ func TestDashboardsShowSomething(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 
-	missing := monitoring.Expressions()
+	missing := monitoring.Expressions("")
 	maps.DeleteFunc(missing, func(name string, _ []string) bool { return needsAllServices(name) })
 	for end := time.Now().Add(scrapeTimeout); len(missing) > 0 && time.Now().Before(end); {
 		for _, name := range slices.Sorted(maps.Keys(missing)) {

@@ -79,12 +79,16 @@ func TestSecuredCluster(t *testing.T) {
 
 	check(t, s.maker.Process.Kill())
 	s.broker.Kill() // its services exit with it
-	for kind := range s.addresses {
-		s.fires("MoldauServiceDown", `scrape="",job=`+strconv.Quote(kind))
-	}
+	s.fires("MoldauServiceDown", `job="mirrormaker"`)
 	s.fires("MoldauNodeDown", "instance="+strconv.Quote(s.broker.HTTP))
+	wait.Equal(t, scrapeTimeout, 1, func() int { // the services on the broker's host are down too
+		return results(s.prometheus, `ALERTS{alertstate="firing",severity="critical",host="127.0.0.1"}`)
+	})
 	s.brokerOptions.Flags = append(s.brokerOptions.Flags, "--set", "moldau.services=")
 	node.Start(t, s.brokerOptions)
+	for _, kind := range childKinds {
+		s.fires("MoldauServiceDown", `scrape="",job=`+strconv.Quote(kind))
+	}
 	s.fires("MoldauNodeCrashed", "instance="+strconv.Quote(s.broker.HTTP))
 	s.controller.Kill()
 	s.fires("MoldauNodeDown", "instance="+strconv.Quote(s.controller.HTTP))
@@ -167,7 +171,7 @@ func (s *secured) startPrometheus() {
 	t, dir := s.t, filepath.Join(s.dir, "monitoring", "prometheus")
 	var config string
 	wait.For(t, scrapeTimeout, func() error { // a service's first report can follow its readiness
-		out := s.admin("", "monitoring", "export", "monitoring", "--force")
+		out := s.admin("", "monitoring", "export", "monitoring", "--name", "secured", "--force")
 		text, err := os.ReadFile(dir + "/prometheus.yml")
 		config = string(text)
 		complete := strings.Count(config, "job_name") == 1+len(childKinds) && strings.Contains(out, "create monitoring/prometheus/metrics-token")
@@ -175,7 +179,8 @@ func (s *secured) startPrometheus() {
 	})
 	s.admin("", "user", "set", "nobody", "--new-password-file", "password")
 	writeFile(t, dir, "metrics-token", token+"\n")
-	config += fmt.Sprintf("  - {job_name: mirrormaker, static_configs: [{targets: [%q]}]}\n", s.addresses["mirrormaker"])
+	const maker = "  - {job_name: mirrormaker, static_configs: [{targets: [%q], labels: {cluster: secured}}]}\n"
+	config += fmt.Sprintf(maker, s.addresses["mirrormaker"])
 	for name, credentials := range map[string]string{
 		"anonymous": "", "unauthorized": "basic_auth: {username: nobody, password: " + password + "},", "wrong-password": "basic_auth: {username: nobody, password: x},",
 	} {
@@ -202,7 +207,7 @@ func (s *secured) failConnectorAndQuery() {
 }
 
 func (s *secured) checkPanels() {
-	panels := monitoring.Expressions()
+	panels := monitoring.Expressions("secured")
 	for _, name := range slices.Sorted(maps.Keys(panels)) {
 		for _, expr := range panels[name] {
 			wait.True(s.t, scrapeTimeout, name+" shows "+expr, func() bool { return !needsAllServices(name) || results(s.prometheus, expr) > 0 })

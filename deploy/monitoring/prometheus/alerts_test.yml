@@ -5,7 +5,7 @@ evaluation_interval: 30s
 tests:
   - interval: 30s
     input_series:
-      - series: "kafka_controller_kafkacontroller_offlinepartitionscount{instance=\"a\"}"
+      - series: "kafka_controller_kafkacontroller_offlinepartitionscount{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -15,12 +15,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
             exp_annotations:
               summary: "9999 partitions are offline"
               description: "These partitions have no leader, so clients cannot produce to them or consume from them. No replica that holds all acknowledged records is available. Run `moldau cluster status` to find the offline nodes, and start them. If a node is permanently lost, see the section Lost node in docs/how-to/recover-from-failures.md."
   - interval: 30s
     input_series:
-      - series: "kafka_server_replicamanager_underminisrpartitioncount{instance=\"a\"}"
+      - series: "kafka_server_replicamanager_underminisrpartitioncount{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -30,12 +31,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
             exp_annotations:
               summary: "9999 partitions are below min.insync.replicas"
               description: "These partitions have fewer in-sync replicas than min.insync.replicas, so they reject writes with acks=all. Consumers can still read. Start the offline nodes. If all nodes are running, check the disks and the network of the lagging followers."
   - interval: 30s
     input_series:
-      - series: "kafka_controller_kafkacontroller_activecontrollercount{instance=\"a\"}"
+      - series: "kafka_controller_kafkacontroller_activecontrollercount{cluster=\"x\",instance=\"a\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: 0m
@@ -45,12 +47,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
             exp_annotations:
               summary: "No controller is active"
               description: "Topics cannot be created or changed, and no partition leaders can be elected. Partitions that have a leader keep working. Make sure that a majority of the voters are running and can reach each other. Run `moldau cluster quorum` against each voter. If that does not help, see the section Lost majority in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "kafka_log_logmanager_offlinelogdirectorycount{instance=\"a\"}"
+      - series: "kafka_log_logmanager_offlinelogdirectorycount{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 20m
@@ -58,13 +61,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a has an offline log directory"
               description: "A write or fsync failed on the disk, and the node does not retry such failures. The replicas in the log directory are offline, and other nodes take over as leaders. Check the disk, and restart the node if the disk works again. Otherwise replace the disk or remove the directory from log.dirs. The node then replicates the missing data from the leaders. Keep the old disk until every partition has a leader."
   - interval: 30s
     input_series:
-      - series: "kafka_server_replicamanager_underreplicatedpartitions{instance=\"a\"}"
+      - series: "kafka_server_replicamanager_underreplicatedpartitions{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -74,13 +78,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a leads 9999 under-replicated partitions"
               description: "At least one replica of these partitions is out of sync. Another failure may make them unavailable for writes. Usually a node is down or restarting. If all nodes are running, a follower is lagging: compare their disks on the Quorum and disk dashboard."
   - interval: 30s
     input_series:
-      - series: "moldau_disk_full{instance=\"a\",logdirectory=\"/data\"}"
+      - series: "moldau_disk_full{cluster=\"x\",instance=\"a\",logdirectory=\"/data\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 20m
@@ -88,6 +93,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
               logdirectory: "/data"
             exp_annotations:
@@ -95,7 +101,7 @@ tests:
               description: "The node rejects writes to the partitions in this log directory until space is available. No acknowledged records are lost. Free disk space, or lower retention.ms or retention.bytes for the largest topics. The Topics dashboard shows their sizes. If that does not help, see the section Full disk in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "moldau_disk_sync_running_ms{instance=\"a\",logdirectory=\"/data\"}"
+      - series: "moldau_disk_sync_running_ms{cluster=\"x\",instance=\"a\",logdirectory=\"/data\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -105,6 +111,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
               logdirectory: "/data"
             exp_annotations:
@@ -112,7 +119,7 @@ tests:
               description: "Acknowledgements are waiting for the disk. While the disk is stalled, the node transfers its partition leaderships to other nodes. Check the kernel log, and look for other processes that use the disk."
   - interval: 30s
     input_series:
-      - series: "moldau_group_behind_seconds{group=\"g\",instance=\"a\"}"
+      - series: "moldau_group_behind_seconds{cluster=\"x\",group=\"g\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -122,13 +129,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               group: "g"
             exp_annotations:
               summary: "Consumer group g is 2h 46m 39s behind"
               description: "The oldest record that the consumer group has not consumed is more than ten minutes old. A group without consumers keeps lagging until its offsets expire. Open the group in the console to see whether it is catching up and which member is assigned the lagging partition. Delete the group if it is no longer needed."
   - interval: 30s
     input_series:
-      - series: "moldau_groups{instance=\"a\",type=\"consumer\",state=\"Reconciling\"}"
+      - series: "moldau_groups{cluster=\"x\",instance=\"a\",type=\"consumer\",state=\"Reconciling\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -138,13 +146,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a coordinates 9999 rebalancing groups"
               description: "For 15 minutes, at least one group of this coordinator has been rebalancing at every check. Partitions that are changing owners are not consumed. Find the groups with `moldau group list`. `moldau group describe --members` shows which members have not reached their target. Look for consumers that restart repeatedly or exceed max.poll.interval.ms."
   - interval: 30s
     input_series:
-      - series: "moldau_tenant_storage_used_ratio{instance=\"a\",tenant=\"t\"}"
+      - series: "moldau_tenant_storage_used_ratio{cluster=\"x\",instance=\"a\",tenant=\"t\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -154,13 +163,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               tenant: "t"
             exp_annotations:
               summary: "Tenant t uses over 90% of its storage limit"
               description: "The brokers reject writes to the tenant's topics with POLICY_VIOLATION when it reaches the limit. Its members can still read and delete. Run `moldau tenant usage`. Delete records or topics, lower their retention, or raise the limit with `moldau tenant update NAME --max-bytes SIZE`."
   - interval: 30s
     input_series:
-      - series: "moldau_encryption_key_unavailable{instance=\"a\"}"
+      - series: "moldau_encryption_key_unavailable{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -170,13 +180,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a cannot use an encryption key"
               description: "The node cannot use the master key or store the key ring, or it cannot encrypt or decrypt some records. The data is intact, but clients may get KAFKA_STORAGE_ERROR. Run `moldau keys status`, and read the log events encryption-key-unavailable and log-read-failed. Check the key server or the key file."
   - interval: 30s
     input_series:
-      - series: "moldau_encryption_incomplete{instance=\"a\"}"
+      - series: "moldau_encryption_incomplete{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -186,12 +197,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
             exp_annotations:
               summary: "A change of the encryption keys is not complete"
               description: "Enabling encryption, a key rotation or shredding is waiting for some nodes. New records may be unencrypted, and the old master keys are still needed. Run `moldau keys status`. Start the nodes that it lists, or give them the master key."
   - interval: 30s
     input_series:
-      - series: "moldau_share_records{instance=\"a\",state=\"archiving\"}"
+      - series: "moldau_share_records{cluster=\"x\",instance=\"a\",state=\"archiving\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -201,13 +213,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "9999 records on a are waiting for a dead-letter topic"
               description: "The broker cannot write the failed records of a share group to its dead-letter topic. The broker keeps trying, and the group's start offset does not advance. The log event dead-letters-failed names the group and the cause. The topic must exist and have errors.deadletterqueue.group.enable=true."
   - interval: 30s
     input_series:
-      - series: "up{job=\"moldau\",instance=\"a\"}"
+      - series: "up{cluster=\"x\",job=\"moldau\",instance=\"a\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: 0m
@@ -217,16 +230,17 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
               job: "moldau"
             exp_annotations:
               summary: "a is unreachable"
-              description: "Prometheus cannot scrape the node. Either the node is down, or the scrape's address, certificate or token is wrong. If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason. If that does not help, see the section All disks lost in docs/how-to/disaster-runbook.md."
+              description: "Prometheus cannot scrape the node. Either the node is down, or the scrape's address, certificate or token is wrong. This alert also stands for the unreachable services on the same host. If the node is running, the page Status > Targets of Prometheus shows the error. If it has exited, its log shows the reason. If that does not help, see the section All disks lost in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "up{instance=\"a\",job=\"sql\"}"
+      - series: "up{cluster=\"x\",instance=\"a\",job=\"sql\"}"
         values: "0x60"
-      - series: "up{instance=\"b\",job=\"rest\",optional=\"true\"}"
+      - series: "up{cluster=\"x\",instance=\"b\",job=\"rest\",optional=\"true\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: 0m
@@ -236,14 +250,15 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
               job: "sql"
             exp_annotations:
               summary: "Service sql at a is unreachable"
-              description: "Prometheus cannot scrape the service. Either the service is down, or the scrape's address, certificate or credentials are wrong. A target with the label optional is reported only if it was up within the last day. The page Status > Targets of Prometheus shows the error. `moldau doctor` shows why a service of a node has exited. If you have removed the service, export the configuration again."
+              description: "Prometheus cannot scrape the service. Either the service is down, or the scrape's address, certificate or credentials are wrong. A target with the label optional is reported only if it was up within the last day. If a node with the same label host is down too, only MoldauNodeDown fires. The page Status > Targets of Prometheus shows the error. `moldau doctor` shows why a service of a node has exited. If you have removed the service, export the configuration again."
   - interval: 30s
     input_series:
-      - series: "moldau_service_exits_total{instance=\"a\",service=\"sql\"}"
+      - series: "moldau_service_exits_total{cluster=\"x\",instance=\"a\",service=\"sql\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: 20m
@@ -251,6 +266,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
               service: "sql"
             exp_annotations:
@@ -258,7 +274,7 @@ tests:
               description: "A service that the node runs has crashed, was killed or could not start within the last ten minutes. The node restarts it. Search the node's log for `a service exited`, and read the lines before it. If the service ran out of memory, raise the node's memory limit or moldau.service.memory.bytes."
   - interval: 30s
     input_series:
-      - series: "moldau_service_unready{instance=\"a\",job=\"sql\"}"
+      - series: "moldau_service_unready{cluster=\"x\",instance=\"a\",job=\"sql\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -268,6 +284,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
               job: "sql"
             exp_annotations:
@@ -275,9 +292,9 @@ tests:
               description: "The service is running, but is not ready for requests. Usually it cannot reach the cluster, or cannot read its state topic. The service's log and `moldau doctor` give the reason. Check the ACLs of the service's user."
   - interval: 30s
     input_series:
-      - series: "moldau_unclean_start{instance=\"a\"}"
+      - series: "moldau_unclean_start{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
-      - series: "process_start_time_seconds{instance=\"a\"}"
+      - series: "process_start_time_seconds{cluster=\"x\",instance=\"a\"}"
         values: "600x60"
     alert_rule_test:
       - eval_time: 20m
@@ -285,15 +302,16 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a has restarted after a crash"
               description: "The broker has started within the last 15 minutes, and its previous process did not shut down cleanly. Read the end of the previous process's log, and search the kernel log for an out-of-memory kill. Stop nodes with SIGTERM, and give them time to exit."
   - interval: 30s
     input_series:
-      - series: "process_start_time_seconds{instance=\"a\",job=\"sql\"}"
+      - series: "process_start_time_seconds{cluster=\"x\",instance=\"a\",job=\"sql\"}"
         values: "0+1x60"
-      - series: "up{instance=\"a\",job=\"sql\"}"
+      - series: "up{cluster=\"x\",instance=\"a\",job=\"sql\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: 20m
@@ -301,6 +319,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
               job: "sql"
             exp_annotations:
@@ -308,7 +327,7 @@ tests:
               description: "The node or service has restarted at least three times in 15 minutes. It may never be down for long enough to raise another alert. Its log shows why it exits."
   - interval: 30s
     input_series:
-      - series: "moldau_scrape_reduced{instance=\"a\",job=\"sql\"}"
+      - series: "moldau_scrape_reduced{cluster=\"x\",instance=\"a\",job=\"sql\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -318,6 +337,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
               job: "sql"
             exp_annotations:
@@ -325,7 +345,23 @@ tests:
               description: "The scrape has no credentials, or its user may not describe the cluster. The service reports totals, so other alerts show (hidden) instead of the name of a connector, query or topic. Give the scrape a token or a user. See the section Secure the metrics in docs/how-to/monitor-with-prometheus.md."
   - interval: 30s
     input_series:
-      - series: "moldau_certificate_not_after_seconds{instance=\"a\",listener=\"CLIENTS\"}"
+      - series: "kafka_controller_kafkacontroller_activecontrollercount{cluster=\"x\",instance=\"a\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauClustersShareLabel
+      - eval_time: 20m
+        alertname: MoldauClustersShareLabel
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: "x"
+            exp_annotations:
+              summary: "9999 clusters have the same label"
+              description: "Several active controllers have the same value of the label cluster, or none. A healthy cluster can then hide the failure of another one. Give each cluster its own value. See the section Monitor several clusters in docs/how-to/monitor-with-prometheus.md."
+  - interval: 30s
+    input_series:
+      - series: "moldau_certificate_not_after_seconds{cluster=\"x\",instance=\"a\",listener=\"CLIENTS\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -335,6 +371,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
               listener: "CLIENTS"
             exp_annotations:
@@ -342,7 +379,7 @@ tests:
               description: "Clients, other nodes and Prometheus will reject the listener's certificate when it has expired. Replace the certificate's file. The node reloads it without a restart."
   - interval: 30s
     input_series:
-      - series: "moldau_unreachable_brokers{instance=\"a\"}"
+      - series: "moldau_unreachable_brokers{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -352,13 +389,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a cannot reach 9999 running brokers"
               description: "The broker cannot connect to the inter-broker listener of a broker that is in service. The controller moves leaderships away from one end of the link. Run `moldau doctor`, which names the address. Check the firewall, the routes and advertised.listeners. See the section Unreachable broker in docs/how-to/handle-a-half-broken-host.md."
   - interval: 30s
     input_series:
-      - series: "moldau_unreachable_controllers{instance=\"a\"}"
+      - series: "moldau_unreachable_controllers{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -368,13 +406,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a cannot reach 9999 controllers"
               description: "A controller does not respond to the broker's heartbeats, although no monitored node is down. The quorum may not survive another failure. The broker's /readyz names the address. Check the firewall and the routes. If the controller was removed, run `moldau cluster quorum unregister ID`. See the section Unreachable controller in docs/how-to/handle-a-half-broken-host.md."
   - interval: 30s
     input_series:
-      - series: "moldau_broker_cut_off{instance=\"a\"}"
+      - series: "moldau_broker_cut_off{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -384,13 +423,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a is cut off from the cluster"
               description: "The broker reaches no active controller. It names no leaders for replicated partitions, so that its clients move to other brokers. Check the network between this host and the controllers. If the other nodes are down, start them. See the section Cut-off broker in docs/how-to/handle-a-half-broken-host.md."
   - interval: 30s
     input_series:
-      - series: "moldau_broker_demoted{instance=\"a\",cause=\"disk\"}"
+      - series: "moldau_broker_demoted{cluster=\"x\",instance=\"a\",cause=\"disk\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -400,6 +440,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
               cause: "disk"
             exp_annotations:
@@ -407,7 +448,7 @@ tests:
               description: "The broker's disk or network is much slower than that of its peers, or the broker keeps failing. The broker has left the ISRs that can spare it, so those partitions have one in-sync replica less. Run `moldau doctor`, which shows the cause. Repair or replace the disk or the network link. See the section Slow broker in docs/how-to/handle-a-half-broken-host.md."
   - interval: 30s
     input_series:
-      - series: "moldau_backup_age_seconds{instance=\"a\"}"
+      - series: "moldau_backup_age_seconds{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -417,12 +458,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
             exp_annotations:
               summary: "The newest whole backup is 2h 46m 39s old"
               description: "A whole backup is more than five minutes overdue. A restore would lose everything that was written since the last one. Run `moldau backup status`, which shows the cause. Start the offline brokers, or restore the access to the object store. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "moldau_backup_verification_failed{instance=\"a\"}"
+      - series: "moldau_backup_verification_failed{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -432,12 +474,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
             exp_annotations:
               summary: "A backup failed its verification"
               description: "A restore point needs an object that is missing or corrupt, or the broker could not read it with the store and the key ring. While new restore points are damaged, the newest whole one and all later ones do not expire. Run `moldau backup status`, which shows the cause. Find out what changes the store, for example a lifecycle rule. Put a lost tiered object back, or run `moldau store rebuild` for its topic. Then run `moldau backup now` and `moldau backup verify`. If that does not help, see the section Lost manifest in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "moldau_retention_paused{instance=\"a\"}"
+      - series: "moldau_retention_paused{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -447,12 +490,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
             exp_annotations:
               summary: "Retention is paused"
               description: "A restore has set moldau.retention.paused. Time and size limits delete no records, so the disks will fill. Check the topics' retention, and then run `moldau config alter broker --delete moldau.retention.paused`."
   - interval: 30s
     input_series:
-      - series: "moldau_corruption_found_total{instance=\"a\"}"
+      - series: "moldau_corruption_found_total{cluster=\"x\",instance=\"a\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: 0m
@@ -462,13 +506,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a found corrupt data in a log"
               description: "The broker repairs the replica automatically if a good copy exists. The disk may be failing. The log event corruption-found names the log directory. Check that disk and the kernel log. See docs/how-to/repair-corrupt-replicas.md."
   - interval: 30s
     input_series:
-      - series: "moldau_corruption_replicas{instance=\"a\"}"
+      - series: "moldau_corruption_replicas{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -478,13 +523,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a has corrupt replicas that it has not repaired"
               description: "Some records have fewer good copies than the replication factor. Look for the log events repair-failed and no-good-copy. See docs/how-to/repair-corrupt-replicas.md."
   - interval: 30s
     input_series:
-      - series: "moldau_corruption_missing_offsets{instance=\"a\"}"
+      - series: "moldau_corruption_missing_offsets{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -494,13 +540,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a has corrupt records of which no good copy is available"
               description: "Consumers that reach these offsets cannot continue. All other offsets remain readable. The log event no-good-copy and `moldau topic verify` list the offsets. Start any offline replica. See docs/how-to/repair-corrupt-replicas.md. If that does not help, see the section No good copy in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "moldau_schema_violations_total{instance=\"a\",outcome=\"rejected\",topic=\"t\"}"
+      - series: "moldau_schema_violations_total{cluster=\"x\",instance=\"a\",outcome=\"rejected\",topic=\"t\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: 0m
@@ -510,6 +557,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
               outcome: "rejected"
               topic: "t"
@@ -518,7 +566,7 @@ tests:
               description: "A producer sends invalid records. The valid records in the same batches are rejected too. The metric moldau_schema_client_violations_total and the topic's page in the console name the clients. See docs/how-to/validate-schemas.md."
   - interval: 30s
     input_series:
-      - series: "moldau_schema_lookups_failing{instance=\"a\"}"
+      - series: "moldau_schema_lookups_failing{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -528,13 +576,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a cannot look up schemas"
               description: "Producers cannot write records with a schema that the broker does not know yet. The log event schema-lookups-failing has the cause. See docs/how-to/validate-schemas.md."
   - interval: 30s
     input_series:
-      - series: "moldau_move_remaining_bytes{instance=\"a\"}"
+      - series: "moldau_move_remaining_bytes{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -544,13 +593,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "The replica moves from a make no progress"
               description: "The number of bytes that the broker still has to copy does not decrease. The target broker may be offline, or the throttle may be lower than the write rate. Run `moldau topic reassign --status`. Start the target broker, raise the throttle, or cancel the moves with `moldau topic reassign --cancel`."
   - interval: 30s
     input_series:
-      - series: "moldau_mirror_partitions{instance=\"a\",mirror=\"m\",topic=\"t\",state=\"stopped\"}"
+      - series: "moldau_mirror_partitions{cluster=\"x\",instance=\"a\",mirror=\"m\",topic=\"t\",state=\"stopped\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -560,6 +610,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               mirror: "m"
               topic: "t"
             exp_annotations:
@@ -567,7 +618,7 @@ tests:
               description: "The source topic was deleted, recreated or truncated, or it deleted records before they were copied. The mirror does not skip records, so the affected partitions no longer follow. Run `moldau mirror status` for the reason, and see the section Stopped partitions in docs/how-to/mirror-a-cluster.md. If that does not help, see the section Deleted topic with a standby in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "moldau_mirror_lag_seconds{instance=\"a\",mirror=\"m\",topic=\"t\"}"
+      - series: "moldau_mirror_lag_seconds{cluster=\"x\",instance=\"a\",mirror=\"m\",topic=\"t\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -577,13 +628,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               mirror: "m"
             exp_annotations:
               summary: "Mirror m is 2h 46m 39s behind"
               description: "A partition has not had all records of its source for five minutes. A failover would lose the records that were written since then. Run `moldau mirror status`. Check the link if partitions are retrying. If they are following, raise buffer.bytes or start another instance. If that does not help, see the section Lost site in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "moldau_mirror_problems{instance=\"a\",mirror=\"m\"}"
+      - series: "moldau_mirror_problems{cluster=\"x\",instance=\"a\",mirror=\"m\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -593,13 +645,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               mirror: "m"
             exp_annotations:
               summary: "Mirror m has 9999 problems"
               description: "The mirror cannot copy some topics, configurations, group offsets or ACLs, or it may have missed tombstones. Run `moldau mirror status`, which lists the problems."
   - interval: 30s
     input_series:
-      - series: "moldau_mirror_problems{instance=\"a\",mirror=\"m\"}"
+      - series: "moldau_mirror_problems{cluster=\"x\",instance=\"a\",mirror=\"m\"}"
         values: "0 stale"
     alert_rule_test:
       - eval_time: 0m
@@ -609,13 +662,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               mirror: "m"
             exp_annotations:
               summary: "No instance of mirror m is running"
               description: "Prometheus has scraped this mirror within the last day, but now reaches none of its instances. Its topics are probably not being copied. Start the mirror. If you have removed it after a promotion, silence this alert for a day."
   - interval: 30s
     input_series:
-      - series: "moldau_mirrormaker_partitions{instance=\"a\",flow=\"f\",state=\"stopped\"}"
+      - series: "moldau_mirrormaker_partitions{cluster=\"x\",instance=\"a\",flow=\"f\",state=\"stopped\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -625,13 +679,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               flow: "f"
             exp_annotations:
               summary: "Flow f has stopped 9999 partitions"
               description: "The source has lost records that were not copied, or a cluster rejects the flow's requests. The flow skips nothing, and the other partitions continue. Run `moldau mirror status` on the target, which shows the reason. See the section Stopped partitions in docs/how-to/run-mirrormaker.md."
   - interval: 30s
     input_series:
-      - series: "moldau_mirrormaker_lag_seconds{instance=\"a\",flow=\"f\",topic=\"t\"}"
+      - series: "moldau_mirrormaker_lag_seconds{cluster=\"x\",instance=\"a\",flow=\"f\",topic=\"t\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -641,13 +696,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               flow: "f"
             exp_annotations:
               summary: "Flow f is 2h 46m 39s behind"
               description: "The target is missing records that are more than ten minutes old. The source's retention may delete them before they are copied. Check the link and its bandwidth limit. Raise the retention of the source's topics if the delay will last."
   - interval: 30s
     input_series:
-      - series: "moldau_mirrormaker_problems{instance=\"a\",flow=\"f\"}"
+      - series: "moldau_mirrormaker_problems{cluster=\"x\",instance=\"a\",flow=\"f\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -657,15 +713,16 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               flow: "f"
             exp_annotations:
               summary: "Flow f has 9999 failing activities"
               description: "The flow cannot reach a cluster, or it cannot copy checkpoints, group offsets, configurations or ACLs. It keeps trying. Read the log of `moldau mirror maker`, which names the activity and the cause."
   - interval: 30s
     input_series:
-      - series: "moldau_tier_disk_seconds_left{instance=\"a\",logdirectory=\"/data\"}"
+      - series: "moldau_tier_disk_seconds_left{cluster=\"x\",instance=\"a\",logdirectory=\"/data\"}"
         values: "9999x60"
-      - series: "moldau_store_up{instance=\"a\"}"
+      - series: "moldau_store_up{cluster=\"x\",instance=\"a\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: 0m
@@ -675,13 +732,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a cannot use the object store, and its disks will last 2h 46m 39s"
               description: "The broker cannot upload records or read uploaded records. Writes and replication continue until a disk is full. The forecast assumes the recent write rate. The log event store-unavailable shows the cause. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "moldau_tier_upload_lag_seconds{instance=\"a\",topic=\"t\"}"
+      - series: "moldau_tier_upload_lag_seconds{cluster=\"x\",instance=\"a\",topic=\"t\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -691,13 +749,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "An upload on a is 2h 46m 39s late"
               description: "A tiered partition has records to upload, but has not completed an upload for ten minutes. The records stay on disk until then. Run `moldau topic storage`, and look for the log event tier-update-failed. See the section Troubleshooting in docs/how-to/tiered-storage.md."
   - interval: 30s
     input_series:
-      - series: "moldau_tier_damaged_reads_total{instance=\"a\"}"
+      - series: "moldau_tier_damaged_reads_total{cluster=\"x\",instance=\"a\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: 0m
@@ -707,13 +766,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a found a missing or corrupt object"
               description: "Consumers that reach the records in this object get KAFKA_STORAGE_ERROR and cannot continue. The log event tier-read-failed names the object. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost manifest in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "moldau_tier_unconfirmed_removals_total{instance=\"a\"}"
+      - series: "moldau_tier_unconfirmed_removals_total{cluster=\"x\",instance=\"a\"}"
         values: "0x10 1x50"
     alert_rule_test:
       - eval_time: 0m
@@ -723,13 +783,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a removed segments that the object store could not confirm"
               description: "A disk is 80% full during an outage of the store, so the broker removed segments whose upload was committed. Their records are lost if the store has lost their objects and no other replica has them. Add disk space, and restore the access to the store. Then run `moldau store rebuild` for the topics in the log event tier-unconfirmed-segments-removed. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
-      - series: "moldau_tier_set_aside_objects{instance=\"a\",topic=\"t\"}"
+      - series: "moldau_tier_set_aside_objects{cluster=\"x\",instance=\"a\",topic=\"t\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -739,13 +800,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               topic: "t"
             exp_annotations:
               summary: "Topic t has lost records, which are set aside"
               description: "The object store had records beyond the end of the log, after a restore, a recovery of the quorum or an unclean election. Consumers do not receive them. Produce the records that you need again, and then delete their objects. See the section Records that are set aside in docs/how-to/tiered-storage.md."
   - interval: 30s
     input_series:
-      - series: "moldau_replication_store_fallback_seconds{instance=\"a\",leader=\"2\"}"
+      - series: "moldau_replication_store_fallback_seconds{cluster=\"x\",instance=\"a\",leader=\"2\"}"
         values: "9999x35 stale 9999x23"
     alert_rule_test:
       - eval_time: 0m
@@ -755,13 +817,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a replicates over the network instead of the object store"
               description: "The object store fails or is too slow for the topics with moldau.replication.path=store. Their records are safe, but their traffic between zones is billed. The log event store-path-fallback shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md."
   - interval: 30s
     input_series:
-      - series: "moldau_replication_store_deletions_failing{instance=\"a\"}"
+      - series: "moldau_replication_store_deletions_failing{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -771,13 +834,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "a cannot delete the bundles of replication"
               description: "Expired bundles stay in the object store. They are billed, and keep records beyond their retention. The log event bundle-deletion-failed shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md."
   - interval: 30s
     input_series:
-      - series: "moldau_credential_failing{instance=\"a\",owner=\"store\"}"
+      - series: "moldau_credential_failing{cluster=\"x\",instance=\"a\",owner=\"store\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -787,6 +851,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
               owner: "store"
             exp_annotations:
@@ -794,7 +859,7 @@ tests:
               description: "A token service or key server is unavailable, or rejects the process. The label owner names the store, the master key or a connector. The process uses its last token until that expires, but a restart would fail or wait. The log message `a credential is failing` has the cause and the remedy. Do not restart nodes while their master key is failing. See docs/how-to/identity.md."
   - interval: 30s
     input_series:
-      - series: "moldau_credential_remaining_seconds{instance=\"a\",owner=\"store\"}"
+      - series: "moldau_credential_remaining_seconds{cluster=\"x\",instance=\"a\",owner=\"store\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -804,6 +869,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
               owner: "store"
             exp_annotations:
@@ -811,7 +877,7 @@ tests:
               description: "A credential that the process cannot renew expires within seven days. It is a Vault token or secret ID, the certificate of an Azure application, or a token whose renewal is failing. Replace the credential, or use a login that needs no stored secret. See docs/how-to/identity.md."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_task_status{connector=\"c\",task=\"0\",status=\"failed\"}"
+      - series: "moldau_connect_task_status{cluster=\"x\",connector=\"c\",task=\"0\",status=\"failed\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -821,13 +887,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "Connector c has 9999 failed tasks"
               description: "A task has failed and has not recovered. It delivers no records, and its offsets do not advance. Run `moldau connector status NAME` to see the error. Fix the cause, or see docs/how-to/handle-connector-errors.md to skip the record."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_connector_status{connector=\"c\",status=\"failed\"}"
+      - series: "moldau_connect_connector_status{cluster=\"x\",connector=\"c\",status=\"failed\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -837,13 +904,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "Connector c cannot start its tasks"
               description: "The leader cannot generate the tasks for the connector's current configuration. Run `moldau connector status NAME` to see the error, and correct the configuration."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_task_retrying{connector=\"c\",task=\"0\"}"
+      - series: "moldau_connect_task_retrying{cluster=\"x\",connector=\"c\",task=\"0\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -853,13 +921,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "Connector c has 9999 tasks that are retrying"
               description: "A task receives transient errors from its external system and makes no progress. Run `moldau connector status NAME` to see the error, and check the external system."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_task_stalled{connector=\"c\",task=\"0\"}"
+      - series: "moldau_connect_task_stalled{cluster=\"x\",connector=\"c\",task=\"0\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -869,13 +938,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "Connector c has 9999 tasks that make no progress"
               description: "A task waits for an external system that does not respond, or keeps losing its partitions before it can commit. Run `moldau connector status NAME` to see the reason, and check the external system. For a slow sink, see docs/how-to/run-connect.md."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_task_problems{connector=\"c\",task=\"0\"}"
+      - series: "moldau_connect_task_problems{cluster=\"x\",connector=\"c\",task=\"0\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -885,13 +955,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "Connector c reports 9999 problems"
               description: "A task is running, but does not do all of its work. For example, it cannot capture one of its tables. Run `moldau connector status NAME` to see the problems and their causes."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_skipped_records_total{connector=\"c\",task=\"0\",reason=\"error\"}"
+      - series: "moldau_connect_skipped_records_total{cluster=\"x\",connector=\"c\",task=\"0\",reason=\"error\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: 20m
@@ -899,13 +970,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "Connector c skips failed records"
               description: "With errors.tolerance=all and no dead letter queue, the destination does not receive these records. Search the worker's log for `skipping a record`. For a sink, set errors.deadletterqueue.topic.name to keep the records."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_dead_letters_total{connector=\"c\",task=\"0\"}"
+      - series: "moldau_connect_dead_letters_total{cluster=\"x\",connector=\"c\",task=\"0\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: 20m
@@ -913,13 +985,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "Connector c writes dead letters"
               description: "The sink cannot convert or write some records, and stores them in its dead letter queue. Read the dead letter queue and fix the cause. Then redrive the records in the console."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_sink_lag_records{connector=\"c\",topic=\"t\"}"
+      - series: "moldau_connect_sink_lag_records{cluster=\"x\",connector=\"c\",topic=\"t\"}"
         values: "99999999999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -929,13 +1002,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "Sink c is more than 100,000 records behind"
               description: "The sink is slow, paused or failed. Retention can delete records before the sink reads them. Check the state of its tasks and the destination, or increase tasks.max. Raise the threshold for an S3 sink with a large flush.size."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_source_lag_seconds{connector=\"c\",task=\"0\"}"
+      - series: "moldau_connect_source_lag_seconds{cluster=\"x\",connector=\"c\",task=\"0\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -945,13 +1019,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "Source c is 2h 46m 39s behind"
               description: "The source reads changes more than ten minutes after they were made. Look for a large transaction in the database, and check the worker's CPU and its connection to the brokers."
   - interval: 30s
     input_series:
-      - series: "moldau_connect_retained_wal_bytes{connector=\"c\",task=\"0\"}"
+      - series: "moldau_connect_retained_wal_bytes{cluster=\"x\",connector=\"c\",task=\"0\"}"
         values: "99999999999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -961,13 +1036,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               connector: "c"
             exp_annotations:
               summary: "The replication slot of c retains more than 10 GiB of WAL"
               description: "PostgreSQL keeps the write-ahead log until the connector confirms it. The database stops when its disk is full. Restore the connector, or drop the slot if the connector is no longer needed. A paused or stopped connector does not report this metric, so also set max_slot_wal_keep_size."
   - interval: 30s
     input_series:
-      - series: "moldau_sql_query_failed{query=\"q\"}"
+      - series: "moldau_sql_query_failed{cluster=\"x\",query=\"q\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -977,13 +1053,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               query: "q"
             exp_annotations:
               summary: "SQL query q has failed"
               description: "A persistent query has failed on at least one server, and its restarts fail too. Run `EXPLAIN` with the query's ID to see its errors, and fix the cause. The query then resumes at its last commit."
   - interval: 30s
     input_series:
-      - series: "moldau_sql_query_owner_denied{query=\"q\"}"
+      - series: "moldau_sql_query_owner_denied{cluster=\"x\",query=\"q\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -993,13 +1070,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               query: "q"
             exp_annotations:
               summary: "SQL query q is paused for its owner"
               description: "The owner of a persistent query has lost access to one of its topics, or has been removed. Run `EXPLAIN` with the query's ID to see the cause. Then change the owner with `ALTER QUERY`, restore the access, or terminate the query."
   - interval: 30s
     input_series:
-      - series: "moldau_sql_query_failures_total{query=\"q\"}"
+      - series: "moldau_sql_query_failures_total{cluster=\"x\",query=\"q\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: 0m
@@ -1009,13 +1087,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               query: "q"
             exp_annotations:
               summary: "SQL query q keeps retrying"
               description: "A persistent query repeatedly restarts or retries, for example because a topic or the schema registry is unavailable. Run `EXPLAIN` with the query's ID to see its errors."
   - interval: 30s
     input_series:
-      - series: "moldau_sql_query_processing_errors_total{query=\"q\"}"
+      - series: "moldau_sql_query_processing_errors_total{cluster=\"x\",query=\"q\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: 20m
@@ -1023,13 +1102,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               query: "q"
             exp_annotations:
               summary: "SQL query q cannot process some records"
               description: "The query skips records that it cannot decode or encode, and an expression that fails yields NULL. Run `EXPLAIN` with the query's ID, or read the processing log. See docs/how-to/run-sql.md."
   - interval: 30s
     input_series:
-      - series: "moldau_sql_query_lag_records{query=\"q\"}"
+      - series: "moldau_sql_query_lag_records{cluster=\"x\",query=\"q\"}"
         values: "99999999999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -1039,13 +1119,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               query: "q"
             exp_annotations:
               summary: "SQL query q is more than 100,000 records behind"
               description: "The query processes records more slowly than they arrive. Retention can delete records before the query reads them. Check the CPU of the SQL servers. A query uses one core per server, so add servers, up to the number of partitions."
   - interval: 30s
     input_series:
-      - series: "moldau_sql_degraded{instance=\"a\"}"
+      - series: "moldau_sql_degraded{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -1055,13 +1136,14 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "SQL server a does not follow the command topic"
               description: "The server cannot apply a command, usually because a newer release wrote it. Its queries keep running, but it rejects changes and its catalog is outdated. The server's log names the command and the cause. Upgrade the server to the release of the other servers."
   - interval: 30s
     input_series:
-      - series: "moldau_balancer_finding_blocked{instance=\"a\",kind=\"full-disk\"}"
+      - series: "moldau_balancer_finding_blocked{cluster=\"x\",instance=\"a\",kind=\"full-disk\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -1071,12 +1153,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: critical
+              cluster: "x"
             exp_annotations:
               summary: "The balancer cannot solve a problem of the cluster"
-              description: "A broker is dead or a disk is filling up, and no plan moves all affected replicas. The console's Balance page gives the reason. Usually the cluster needs another broker or more disk space."
+              description: "A broker is dead or a disk is filling up, and no plan moves all affected replicas. While MoldauNodeDown fires, this alert omits dead brokers. The console's Balance page gives the reason. Usually the cluster needs another broker or more disk space."
   - interval: 30s
     input_series:
-      - series: "moldau_balancer_finding{instance=\"a\",kind=\"dead-broker\"}"
+      - series: "moldau_balancer_finding{cluster=\"x\",instance=\"a\",kind=\"dead-broker\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -1086,12 +1169,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
             exp_annotations:
               summary: "An urgent plan of the balancer is waiting"
               description: "A broker is dead or a disk is filling up. The balancer only proposes, is outside its time windows, or is pausing after a failed or stopped task. Review the plan on the console's Balance page, and execute it."
   - interval: 30s
     input_series:
-      - series: "moldau_balancer_last_task_failed{instance=\"a\"}"
+      - series: "moldau_balancer_last_task_failed{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -1101,12 +1185,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
             exp_annotations:
               summary: "The balancer's latest task has failed"
               description: "At least one move was rejected or made no progress. The alert ends when a later task ends without a failure. The console's Balance page and the balancer's log name the partition and the cause."
   - interval: 30s
     input_series:
-      - series: "moldau_balancer_sample_age_seconds{instance=\"a\"}"
+      - series: "moldau_balancer_sample_age_seconds{cluster=\"x\",instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:
       - eval_time: 0m
@@ -1116,6 +1201,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
+              cluster: "x"
               instance: "a"
             exp_annotations:
               summary: "Balancer a cannot read the cluster"

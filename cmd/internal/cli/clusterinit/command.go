@@ -80,7 +80,9 @@ but writes the new version beside it, with the suffix .new.`,
 	o.scope.Add(c)
 	o.dryRun, o.given = clikit.DryRunFlag(c), f.Changed
 	c.RunE = func(*cobra.Command, []string) error {
-		o.splitLists()
+		if err := o.splitLists(); err != nil {
+			return err
+		}
 		p, err := o.plan(a)
 		if err != nil {
 			return err
@@ -96,14 +98,14 @@ but writes the new version beside it, with the suffix .new.`,
 }
 
 // splitLists replaces the values of the list flags with their elements.
-func (o *options) splitLists() {
+func (o *options) splitLists() (err error) {
 	for _, list := range []*[]string{&o.hosts, &o.controllers, &o.addHosts, &o.removeHosts} {
-		*list = clikit.SplitNames(*list)
-		for i, name := range *list {
-			(*list)[i] = canonicalHost(name)
+		if *list, err = parseHosts(*list); err != nil {
+			return err
 		}
 	}
 	o.racks, o.with = clikit.SplitNames(o.racks), clikit.SplitNames(o.with)
+	return nil
 }
 
 // describe returns the layout that the flags ask for. old is nil for a new cluster.

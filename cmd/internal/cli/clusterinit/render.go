@@ -170,6 +170,7 @@ func (r renderer) context() clikit.Context {
 
 func (r renderer) scrapeConfig() scrape.Config {
 	config := scrape.Config{Comment: "Scrapes the nodes and the services of the cluster " + r.Name + ".", CAFile: trustFile, TokenFile: tokenFile}
+	config.Cluster = r.Name
 	add := func(kind string, h host, port int) {
 		config.Targets = append(config.Targets, scrape.Target{Kind: kind, Address: address(h.Name, port), TLS: true, Auth: scrape.Token})
 	}

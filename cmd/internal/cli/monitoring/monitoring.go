@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ const caFile = "ca.pem"
 // options holds the flags of the export command.
 type options struct {
 	force, local bool
-	user         string
+	user, name   string
 }
 
 // Command returns the monitoring command.
@@ -38,12 +39,14 @@ with their schemes and authentication. That requires the Describe permission on 
 The command copies the certificate authority, but no secrets. It names the files that you
 must add. Without a cluster, the configuration lists the default addresses on this host.
 If the cluster cannot be described, the command warns, and keeps an existing configuration.`,
-		Example: "  moldau monitoring export monitoring\n  moldau monitoring export monitoring --context prod --force",
-		RunE:    func(_ *cobra.Command, args []string) error { return o.export(a, args[0]) },
+		Example: "  moldau monitoring export monitoring\n" +
+			"  moldau monitoring export monitoring --context prod --name prod --force",
+		RunE: func(_ *cobra.Command, args []string) error { return o.export(a, args[0]) },
 	}
 	export.Flags().BoolVar(&o.force, "force", false, "overwrite existing files")
 	export.Flags().BoolVar(&o.local, "local", false, "list the default addresses on this host, even if a cluster is selected")
 	export.Flags().StringVar(&o.user, "scrape-user", "prometheus", "user for the services that require a password from a scrape")
+	export.Flags().StringVar(&o.name, "name", "", "value of the label cluster (default: the cluster's ID)")
 	return clikit.Parent("monitoring", "Export Grafana dashboards and Prometheus configuration", export)
 }
 
@@ -55,6 +58,7 @@ func (o *options) export(a *clikit.App, dir string) error {
 	if unknown != nil { // the dashboards and the rules need no cluster, and scripts rely on that
 		config = scrape.Local()
 	}
+	config.Cluster = cmp.Or(o.name, config.Cluster)
 	files, err := Files(config)
 	if err != nil {
 		return err
@@ -107,6 +111,7 @@ func (o *options) config(a *clikit.App) (config scrape.Config, ca []byte, err er
 		return config, nil, err
 	}
 	config = scrape.Config{Targets: c.targets(), User: o.user, Comment: "Scrapes the cluster " + c.id + ". Run 'moldau monitoring export' again after you add or remove a node or a service."}
+	config.Cluster = c.id
 	for _, id := range c.withoutHTTP() {
 		fmt.Fprintf(a.Err, "warning: node %d cannot be monitored: set moldau.http.listen\n", id)
 	}

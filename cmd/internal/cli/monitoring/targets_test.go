@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/internal/client/health/scrape"
@@ -25,48 +26,40 @@ func TestTargets(t *testing.T) {
 		{id: 3, host: "c", report: healthapi.Node{HTTP: &healthapi.Endpoint{}}},
 		{id: 4, host: "d", why: "is only a controller"},
 	}}
-	const want = `# The alerts and dashboards depend on the label job.
-global:
-  scrape_interval: 15s
-  evaluation_interval: 15s
-rule_files:
-  - alerts.yml
-scrape_configs:
-  - job_name: moldau
+	const want = `  - job_name: "x-moldau"
     scheme: https
     authorization: {credentials_file: "metrics-token"}
     tls_config: {ca_file: "ca.pem"}
     static_configs:
-      - targets:
-          - "a:1"
-          - "d:1" # the port, scheme and authentication are assumed, because node 4 is only a controller
-  - job_name: moldau-2
+      - targets: ["a:1"]
+        labels: {cluster: "x", job: moldau, host: "a"}
+      - targets: ["d:1"] # the port, scheme and authentication are assumed, because node 4 is only a controller
+        labels: {cluster: "x", job: moldau, host: "d"}
+  - job_name: "x-moldau-2"
     static_configs:
-      - targets:
-          - "b:4"
-        labels: {job: moldau}
-  - job_name: console
+      - targets: ["b:4"]
+        labels: {cluster: "x", job: moldau, host: "b"}
+  - job_name: "x-console"
     static_configs:
-      - targets:
-          - "127.0.0.1:3" # only the host of node 1 can reach it; change the service's listeners on each node
-  - job_name: sql
+      - targets: ["127.0.0.1:3"] # only the host of node 1 can reach it; change the service's listeners on each node
+        labels: {cluster: "x", job: console, host: "127.0.0.1"}
+  - job_name: "x-sql"
     scheme: https
     basic_auth: {username: "prometheus", password_file: "password"}
     tls_config: {ca_file: "ca.pem"}
     static_configs:
-      - targets:
-          - "[2001:db8::1]:2" # it will receive credentials, and only User:x y has announced it
-  - job_name: sql-2
+      - targets: ["[2001:db8::1]:2"] # it will receive credentials, and only User:x y has announced it
+        labels: {cluster: "x", job: sql, host: "2001:db8::1"}
+  - job_name: "x-sql-2"
     scheme: https
     authorization: {credentials_file: "metrics-token"}
     tls_config: {ca_file: "ca.pem"}
     static_configs:
-      - targets:
-          - "a:2"
-        labels: {job: sql}
+      - targets: ["a:2"]
+        labels: {cluster: "x", job: sql, host: "a"}
 `
-	config := scrape.Config{Targets: c.targets(), CAFile: caFile}
-	if got := string(config.Render()); got != want {
+	config := scrape.Config{Cluster: "x", Targets: c.targets(), CAFile: caFile}
+	if _, got, _ := strings.Cut(string(config.Render()), "scrape_configs:\n"); got != want {
 		t.Errorf("got:\n%s", got)
 	}
 	if secrets, closed := config.Secrets(), c.withoutHTTP(); len(secrets) != 2 || len(closed) != 1 || closed[0] != 3 {

@@ -3,7 +3,7 @@ groups:
   - name: moldau
     rules:
       - alert: MoldauPartitionsWithoutLeader
-        expr: max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        expr: max by (cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 1m
         labels:
           severity: critical
@@ -11,7 +11,7 @@ groups:
           summary: "{{ $value }} partitions are offline"
           description: "These partitions have no leader, so clients cannot produce to them or consume from them. No replica that holds all acknowledged records is available. Run `moldau cluster status` to find the offline nodes, and start them. If a node is permanently lost, see the section Lost node in docs/how-to/recover-from-failures.md."
       - alert: MoldauBelowMinInsync
-        expr: sum(kafka_server_replicamanager_underminisrpartitioncount) > 0
+        expr: sum by (cluster) (kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m
         labels:
           severity: critical
@@ -19,7 +19,7 @@ groups:
           summary: "{{ $value }} partitions are below min.insync.replicas"
           description: "These partitions have fewer in-sync replicas than min.insync.replicas, so they reject writes with acks=all. Consumers can still read. Start the offline nodes. If all nodes are running, check the disks and the network of the lagging followers."
       - alert: MoldauNoActiveController
-        expr: sum(kafka_controller_kafkacontroller_activecontrollercount) < 1
+        expr: sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount) < 1
         for: 1m
         labels:
           severity: critical
@@ -35,7 +35,7 @@ groups:
           summary: "{{ $labels.instance }} has an offline log directory"
           description: "A write or fsync failed on the disk, and the node does not retry such failures. The replicas in the log directory are offline, and other nodes take over as leaders. Check the disk, and restart the node if the disk works again. Otherwise replace the disk or remove the directory from log.dirs. The node then replicates the missing data from the leaders. Keep the old disk until every partition has a leader."
       - alert: MoldauCopiesOutOfSync
-        expr: sum by (instance) (kafka_server_replicamanager_underreplicatedpartitions) > 0
+        expr: sum by (cluster, instance) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 5m
         labels:
           severity: warning
@@ -59,7 +59,7 @@ groups:
           summary: "An fsync of {{ $labels.logdirectory }} on {{ $labels.instance }} has been running for {{ $value }} ms"
           description: "Acknowledgements are waiting for the disk. While the disk is stalled, the node transfers its partition leaderships to other nodes. Check the kernel log, and look for other processes that use the disk."
       - alert: MoldauGroupBehind
-        expr: max by (group) (moldau_group_behind_seconds) > 600
+        expr: max by (cluster, group) (moldau_group_behind_seconds) > 600
         for: 5m
         labels:
           severity: warning
@@ -67,7 +67,7 @@ groups:
           summary: "Consumer group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
           description: "The oldest record that the consumer group has not consumed is more than ten minutes old. A group without consumers keeps lagging until its offsets expire. Open the group in the console to see whether it is catching up and which member is assigned the lagging partition. Delete the group if it is no longer needed."
       - alert: MoldauGroupsRebalancing
-        expr: sum by (instance) (moldau_groups{state=~"PreparingRebalance|CompletingRebalance|Assigning|Reconciling"}) > 0
+        expr: sum by (cluster, instance) (moldau_groups{state=~"PreparingRebalance|CompletingRebalance|Assigning|Reconciling"}) > 0
         for: 15m
         labels:
           severity: warning
@@ -75,7 +75,7 @@ groups:
           summary: "{{ $labels.instance }} coordinates {{ $value }} rebalancing groups"
           description: "For 15 minutes, at least one group of this coordinator has been rebalancing at every check. Partitions that are changing owners are not consumed. Find the groups with `moldau group list`. `moldau group describe --members` shows which members have not reached their target. Look for consumers that restart repeatedly or exceed max.poll.interval.ms."
       - alert: MoldauTenantStorage
-        expr: max by (tenant) (moldau_tenant_storage_used_ratio) > 0.9
+        expr: max by (cluster, tenant) (moldau_tenant_storage_used_ratio) > 0.9
         for: 1m
         labels:
           severity: warning
@@ -91,7 +91,7 @@ groups:
           summary: "{{ $labels.instance }} cannot use an encryption key"
           description: "The node cannot use the master key or store the key ring, or it cannot encrypt or decrypt some records. The data is intact, but clients may get KAFKA_STORAGE_ERROR. Run `moldau keys status`, and read the log events encryption-key-unavailable and log-read-failed. Check the key server or the key file."
       - alert: MoldauEncryptionIncomplete
-        expr: max(moldau_encryption_incomplete) > 0
+        expr: max by (cluster) (moldau_encryption_incomplete) > 0
         for: 15m
         labels:
           severity: warning
@@ -99,7 +99,7 @@ groups:
           summary: "A change of the encryption keys is not complete"
           description: "Enabling encryption, a key rotation or shredding is waiting for some nodes. New records may be unencrypted, and the old master keys are still needed. Run `moldau keys status`. Start the nodes that it lists, or give them the master key."
       - alert: MoldauDeadLettersStuck
-        expr: sum by (instance) (moldau_share_records{state="archiving"}) > 0
+        expr: sum by (cluster, instance) (moldau_share_records{state="archiving"}) > 0
         for: 10m
         labels:
           severity: warning
@@ -113,15 +113,15 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} is unreachable"
-          description: "Prometheus cannot scrape the node. Either the node is down, or the scrape's address, certificate or token is wrong. If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason. If that does not help, see the section All disks lost in docs/how-to/disaster-runbook.md."
+          description: "Prometheus cannot scrape the node. Either the node is down, or the scrape's address, certificate or token is wrong. This alert also stands for the unreachable services on the same host. If the node is running, the page Status > Targets of Prometheus shows the error. If it has exited, its log shows the reason. If that does not help, see the section All disks lost in docs/how-to/disaster-runbook.md."
       - alert: MoldauServiceDown
-        expr: up{job=~"console|registry|rest|connect|mirror|mirrormaker|sql|balancer"} == 0 unless max_over_time(up{optional="true"}[1d]) == 0
+        expr: up{job=~"console|registry|rest|connect|mirror|mirrormaker|sql|balancer"} == 0 unless max_over_time(up{optional="true"}[1d]) == 0 unless on (cluster, host) up{job="moldau",host!=""} == 0
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: "Service {{ $labels.job }} at {{ $labels.instance }} is unreachable"
-          description: "Prometheus cannot scrape the service. Either the service is down, or the scrape's address, certificate or credentials are wrong. A target with the label optional is reported only if it was up within the last day. The page Status > Targets of Prometheus shows the error. `moldau doctor` shows why a service of a node has exited. If you have removed the service, export the configuration again."
+          description: "Prometheus cannot scrape the service. Either the service is down, or the scrape's address, certificate or credentials are wrong. A target with the label optional is reported only if it was up within the last day. If a node with the same label host is down too, only MoldauNodeDown fires. The page Status > Targets of Prometheus shows the error. `moldau doctor` shows why a service of a node has exited. If you have removed the service, export the configuration again."
       - alert: MoldauServiceCrashed
         expr: increase(moldau_service_exits_total[10m]) > 0
         for: 0m
@@ -162,6 +162,14 @@ groups:
         annotations:
           summary: "Prometheus may not read all metrics of {{ $labels.job }} at {{ $labels.instance }}"
           description: "The scrape has no credentials, or its user may not describe the cluster. The service reports totals, so other alerts show (hidden) instead of the name of a connector, query or topic. Give the scrape a token or a user. See the section Secure the metrics in docs/how-to/monitor-with-prometheus.md."
+      - alert: MoldauClustersShareLabel
+        expr: sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} clusters have the same label"
+          description: "Several active controllers have the same value of the label cluster, or none. A healthy cluster can then hide the failure of another one. Give each cluster its own value. See the section Monitor several clusters in docs/how-to/monitor-with-prometheus.md."
       - alert: MoldauCertificateExpiring
         expr: moldau_certificate_not_after_seconds - time() < 14 * 86400
         for: 5m
@@ -179,7 +187,7 @@ groups:
           summary: "{{ $labels.instance }} cannot reach {{ $value }} running brokers"
           description: "The broker cannot connect to the inter-broker listener of a broker that is in service. The controller moves leaderships away from one end of the link. Run `moldau doctor`, which names the address. Check the firewall, the routes and advertised.listeners. See the section Unreachable broker in docs/how-to/handle-a-half-broken-host.md."
       - alert: MoldauControllerUnreachable
-        expr: moldau_unreachable_controllers > 0 unless on () (up{job="moldau"} == 0)
+        expr: moldau_unreachable_controllers > 0 unless on (cluster) (up{job="moldau"} == 0)
         for: 5m
         labels:
           severity: warning
@@ -203,7 +211,7 @@ groups:
           summary: "{{ $labels.instance }} is demoted because it is slow or unstable"
           description: "The broker's disk or network is much slower than that of its peers, or the broker keeps failing. The broker has left the ISRs that can spare it, so those partitions have one in-sync replica less. Run `moldau doctor`, which shows the cause. Repair or replace the disk or the network link. See the section Slow broker in docs/how-to/handle-a-half-broken-host.md."
       - alert: MoldauBackupOld
-        expr: max(moldau_backup_age_seconds) > 300 + scalar(max(moldau_backup_interval_seconds) or vector(0))
+        expr: max by (cluster) (moldau_backup_age_seconds) > 300 + max by (cluster) (moldau_backup_interval_seconds or 0 * moldau_backup_age_seconds)
         for: 1m
         labels:
           severity: critical
@@ -211,7 +219,7 @@ groups:
           summary: "The newest whole backup is {{ $value | humanizeDuration }} old"
           description: "A whole backup is more than five minutes overdue. A restore would lose everything that was written since the last one. Run `moldau backup status`, which shows the cause. Start the offline brokers, or restore the access to the object store. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
       - alert: MoldauBackupVerificationFailed
-        expr: max(moldau_backup_verification_failed) > 0
+        expr: max by (cluster) (moldau_backup_verification_failed) > 0
         for: 1m
         labels:
           severity: critical
@@ -219,7 +227,7 @@ groups:
           summary: "A backup failed its verification"
           description: "A restore point needs an object that is missing or corrupt, or the broker could not read it with the store and the key ring. While new restore points are damaged, the newest whole one and all later ones do not expire. Run `moldau backup status`, which shows the cause. Find out what changes the store, for example a lifecycle rule. Put a lost tiered object back, or run `moldau store rebuild` for its topic. Then run `moldau backup now` and `moldau backup verify`. If that does not help, see the section Lost manifest in docs/how-to/disaster-runbook.md."
       - alert: MoldauRetentionPaused
-        expr: max(moldau_retention_paused) > 0
+        expr: max by (cluster) (moldau_retention_paused) > 0
         for: 15m
         labels:
           severity: warning
@@ -275,7 +283,7 @@ groups:
           summary: "The replica moves from {{ $labels.instance }} make no progress"
           description: "The number of bytes that the broker still has to copy does not decrease. The target broker may be offline, or the throttle may be lower than the write rate. Run `moldau topic reassign --status`. Start the target broker, raise the throttle, or cancel the moves with `moldau topic reassign --cancel`."
       - alert: MoldauMirrorStopped
-        expr: sum by (mirror, topic) (moldau_mirror_partitions{state="stopped"}) > 0
+        expr: sum by (cluster, mirror, topic) (moldau_mirror_partitions{state="stopped"}) > 0
         for: 1m
         labels:
           severity: critical
@@ -283,7 +291,7 @@ groups:
           summary: "Mirror {{ $labels.mirror }} has stopped copying {{ $labels.topic }}"
           description: "The source topic was deleted, recreated or truncated, or it deleted records before they were copied. The mirror does not skip records, so the affected partitions no longer follow. Run `moldau mirror status` for the reason, and see the section Stopped partitions in docs/how-to/mirror-a-cluster.md. If that does not help, see the section Deleted topic with a standby in docs/how-to/disaster-runbook.md."
       - alert: MoldauMirrorLag
-        expr: max by (mirror) (moldau_mirror_lag_seconds) > 300
+        expr: max by (cluster, mirror) (moldau_mirror_lag_seconds) > 300
         for: 1m
         labels:
           severity: warning
@@ -291,7 +299,7 @@ groups:
           summary: "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind"
           description: "A partition has not had all records of its source for five minutes. A failover would lose the records that were written since then. Run `moldau mirror status`. Check the link if partitions are retrying. If they are following, raise buffer.bytes or start another instance. If that does not help, see the section Lost site in docs/how-to/disaster-runbook.md."
       - alert: MoldauMirrorProblems
-        expr: sum by (mirror) (moldau_mirror_problems) > 0
+        expr: sum by (cluster, mirror) (moldau_mirror_problems) > 0
         for: 5m
         labels:
           severity: warning
@@ -299,7 +307,7 @@ groups:
           summary: "Mirror {{ $labels.mirror }} has {{ $value }} problems"
           description: "The mirror cannot copy some topics, configurations, group offsets or ACLs, or it may have missed tombstones. Run `moldau mirror status`, which lists the problems."
       - alert: MoldauMirrorDown
-        expr: count by (mirror) (last_over_time(moldau_mirror_problems{mirror!="(hidden)"}[1d])) unless count by (mirror) (moldau_mirror_problems)
+        expr: count by (cluster, mirror) (last_over_time(moldau_mirror_problems{mirror!="(hidden)"}[1d])) unless count by (cluster, mirror) (moldau_mirror_problems)
         for: 2m
         labels:
           severity: critical
@@ -307,7 +315,7 @@ groups:
           summary: "No instance of mirror {{ $labels.mirror }} is running"
           description: "Prometheus has scraped this mirror within the last day, but now reaches none of its instances. Its topics are probably not being copied. Start the mirror. If you have removed it after a promotion, silence this alert for a day."
       - alert: MoldauMirrorMakerStopped
-        expr: sum by (flow) (moldau_mirrormaker_partitions{state="stopped"}) > 0
+        expr: sum by (cluster, flow) (moldau_mirrormaker_partitions{state="stopped"}) > 0
         for: 1m
         labels:
           severity: critical
@@ -315,7 +323,7 @@ groups:
           summary: "Flow {{ $labels.flow }} has stopped {{ $value }} partitions"
           description: "The source has lost records that were not copied, or a cluster rejects the flow's requests. The flow skips nothing, and the other partitions continue. Run `moldau mirror status` on the target, which shows the reason. See the section Stopped partitions in docs/how-to/run-mirrormaker.md."
       - alert: MoldauMirrorMakerLag
-        expr: max by (flow) (moldau_mirrormaker_lag_seconds) > 600
+        expr: max by (cluster, flow) (moldau_mirrormaker_lag_seconds) > 600
         for: 5m
         labels:
           severity: warning
@@ -323,7 +331,7 @@ groups:
           summary: "Flow {{ $labels.flow }} is {{ $value | humanizeDuration }} behind"
           description: "The target is missing records that are more than ten minutes old. The source's retention may delete them before they are copied. Check the link and its bandwidth limit. Raise the retention of the source's topics if the delay will last."
       - alert: MoldauMirrorMakerFailing
-        expr: max by (flow) (moldau_mirrormaker_problems) > 0
+        expr: max by (cluster, flow) (moldau_mirrormaker_problems) > 0
         for: 10m
         labels:
           severity: warning
@@ -331,7 +339,7 @@ groups:
           summary: "Flow {{ $labels.flow }} has {{ $value }} failing activities"
           description: "The flow cannot reach a cluster, or it cannot copy checkpoints, group offsets, configurations or ACLs. It keeps trying. Read the log of `moldau mirror maker`, which names the activity and the cause."
       - alert: MoldauStoreUnavailable
-        expr: min by (instance) (moldau_tier_disk_seconds_left) and on (instance) moldau_store_up == 0
+        expr: min by (cluster, instance) (moldau_tier_disk_seconds_left) and on (cluster, instance) moldau_store_up == 0
         for: 2m
         labels:
           severity: warning
@@ -339,7 +347,7 @@ groups:
           summary: "{{ $labels.instance }} cannot use the object store, and its disks will last {{ $value | humanizeDuration }}"
           description: "The broker cannot upload records or read uploaded records. Writes and replication continue until a disk is full. The forecast assumes the recent write rate. The log event store-unavailable shows the cause. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
       - alert: MoldauTierUploadsLate
-        expr: max by (instance) (moldau_tier_upload_lag_seconds) > 600
+        expr: max by (cluster, instance) (moldau_tier_upload_lag_seconds) > 600
         for: 5m
         labels:
           severity: warning
@@ -363,7 +371,7 @@ groups:
           summary: "{{ $labels.instance }} removed segments that the object store could not confirm"
           description: "A disk is 80% full during an outage of the store, so the broker removed segments whose upload was committed. Their records are lost if the store has lost their objects and no other replica has them. Add disk space, and restore the access to the store. Then run `moldau store rebuild` for the topics in the log event tier-unconfirmed-segments-removed. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
       - alert: MoldauTierRecordsSetAside
-        expr: sum by (topic) (moldau_tier_set_aside_objects) > 0
+        expr: sum by (cluster, topic) (moldau_tier_set_aside_objects) > 0
         for: 1m
         labels:
           severity: warning
@@ -371,7 +379,7 @@ groups:
           summary: "Topic {{ $labels.topic }} has lost records, which are set aside"
           description: "The object store had records beyond the end of the log, after a restore, a recovery of the quorum or an unclean election. Consumers do not receive them. Produce the records that you need again, and then delete their objects. See the section Records that are set aside in docs/how-to/tiered-storage.md."
       - alert: MoldauStorePathFallback
-        expr: max by (instance) (max_over_time(moldau_replication_store_fallback_seconds[2m])) > 60
+        expr: max by (cluster, instance) (max_over_time(moldau_replication_store_fallback_seconds[2m])) > 60
         for: 5m
         labels:
           severity: warning
@@ -403,7 +411,7 @@ groups:
           summary: "A credential of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "A credential that the process cannot renew expires within seven days. It is a Vault token or secret ID, the certificate of an Azure application, or a token whose renewal is failing. Replace the credential, or use a login that needs no stored secret. See docs/how-to/identity.md."
       - alert: MoldauConnectTaskFailed
-        expr: sum by (connector) (moldau_connect_task_status{status=~"failed|restarting"}) > 0
+        expr: sum by (cluster, connector) (moldau_connect_task_status{status=~"failed|restarting"}) > 0
         for: 2m
         labels:
           severity: critical
@@ -411,7 +419,7 @@ groups:
           summary: "Connector {{ $labels.connector }} has {{ $value }} failed tasks"
           description: "A task has failed and has not recovered. It delivers no records, and its offsets do not advance. Run `moldau connector status NAME` to see the error. Fix the cause, or see docs/how-to/handle-connector-errors.md to skip the record."
       - alert: MoldauConnectorFailed
-        expr: max by (connector) (moldau_connect_connector_status{status="failed"}) > 0
+        expr: max by (cluster, connector) (moldau_connect_connector_status{status="failed"}) > 0
         for: 2m
         labels:
           severity: critical
@@ -419,7 +427,7 @@ groups:
           summary: "Connector {{ $labels.connector }} cannot start its tasks"
           description: "The leader cannot generate the tasks for the connector's current configuration. Run `moldau connector status NAME` to see the error, and correct the configuration."
       - alert: MoldauConnectTaskRetrying
-        expr: sum by (connector) (moldau_connect_task_retrying) > 0
+        expr: sum by (cluster, connector) (moldau_connect_task_retrying) > 0
         for: 5m
         labels:
           severity: warning
@@ -427,7 +435,7 @@ groups:
           summary: "Connector {{ $labels.connector }} has {{ $value }} tasks that are retrying"
           description: "A task receives transient errors from its external system and makes no progress. Run `moldau connector status NAME` to see the error, and check the external system."
       - alert: MoldauConnectTaskStalled
-        expr: sum by (connector) (moldau_connect_task_stalled) > 0
+        expr: sum by (cluster, connector) (moldau_connect_task_stalled) > 0
         for: 5m
         labels:
           severity: critical
@@ -435,7 +443,7 @@ groups:
           summary: "Connector {{ $labels.connector }} has {{ $value }} tasks that make no progress"
           description: "A task waits for an external system that does not respond, or keeps losing its partitions before it can commit. Run `moldau connector status NAME` to see the reason, and check the external system. For a slow sink, see docs/how-to/run-connect.md."
       - alert: MoldauConnectTaskProblem
-        expr: sum by (connector) (moldau_connect_task_problems) > 0
+        expr: sum by (cluster, connector) (moldau_connect_task_problems) > 0
         for: 5m
         labels:
           severity: warning
@@ -443,7 +451,7 @@ groups:
           summary: "Connector {{ $labels.connector }} reports {{ $value }} problems"
           description: "A task is running, but does not do all of its work. For example, it cannot capture one of its tables. Run `moldau connector status NAME` to see the problems and their causes."
       - alert: MoldauConnectRecordsSkipped
-        expr: sum by (connector) (increase(moldau_connect_skipped_records_total{reason="error"}[10m])) > 0
+        expr: sum by (cluster, connector) (increase(moldau_connect_skipped_records_total{reason="error"}[10m])) > 0
         for: 0m
         labels:
           severity: warning
@@ -451,7 +459,7 @@ groups:
           summary: "Connector {{ $labels.connector }} skips failed records"
           description: "With errors.tolerance=all and no dead letter queue, the destination does not receive these records. Search the worker's log for `skipping a record`. For a sink, set errors.deadletterqueue.topic.name to keep the records."
       - alert: MoldauConnectDeadLetters
-        expr: sum by (connector) (increase(moldau_connect_dead_letters_total[10m])) > 0
+        expr: sum by (cluster, connector) (increase(moldau_connect_dead_letters_total[10m])) > 0
         for: 0m
         labels:
           severity: warning
@@ -459,7 +467,7 @@ groups:
           summary: "Connector {{ $labels.connector }} writes dead letters"
           description: "The sink cannot convert or write some records, and stores them in its dead letter queue. Read the dead letter queue and fix the cause. Then redrive the records in the console."
       - alert: MoldauConnectSinkLag
-        expr: sum by (connector) (moldau_connect_sink_lag_records) > 100000
+        expr: sum by (cluster, connector) (moldau_connect_sink_lag_records) > 100000
         for: 15m
         labels:
           severity: warning
@@ -467,7 +475,7 @@ groups:
           summary: "Sink {{ $labels.connector }} is more than 100,000 records behind"
           description: "The sink is slow, paused or failed. Retention can delete records before the sink reads them. Check the state of its tasks and the destination, or increase tasks.max. Raise the threshold for an S3 sink with a large flush.size."
       - alert: MoldauConnectSourceLag
-        expr: max by (connector) (moldau_connect_source_lag_seconds) > 600
+        expr: max by (cluster, connector) (moldau_connect_source_lag_seconds) > 600
         for: 5m
         labels:
           severity: warning
@@ -475,7 +483,7 @@ groups:
           summary: "Source {{ $labels.connector }} is {{ $value | humanizeDuration }} behind"
           description: "The source reads changes more than ten minutes after they were made. Look for a large transaction in the database, and check the worker's CPU and its connection to the brokers."
       - alert: MoldauConnectRetainedWAL
-        expr: max by (connector) (moldau_connect_retained_wal_bytes) > 10 * 1024^3
+        expr: max by (cluster, connector) (moldau_connect_retained_wal_bytes) > 10 * 1024^3
         for: 10m
         labels:
           severity: critical
@@ -483,7 +491,7 @@ groups:
           summary: "The replication slot of {{ $labels.connector }} retains more than 10 GiB of WAL"
           description: "PostgreSQL keeps the write-ahead log until the connector confirms it. The database stops when its disk is full. Restore the connector, or drop the slot if the connector is no longer needed. A paused or stopped connector does not report this metric, so also set max_slot_wal_keep_size."
       - alert: MoldauSQLQueryFailed
-        expr: max by (query) (moldau_sql_query_failed) > 0
+        expr: max by (cluster, query) (moldau_sql_query_failed) > 0
         for: 2m
         labels:
           severity: critical
@@ -491,7 +499,7 @@ groups:
           summary: "SQL query {{ $labels.query }} has failed"
           description: "A persistent query has failed on at least one server, and its restarts fail too. Run `EXPLAIN` with the query's ID to see its errors, and fix the cause. The query then resumes at its last commit."
       - alert: MoldauSQLQueryOwnerDenied
-        expr: max by (query) (moldau_sql_query_owner_denied) > 0
+        expr: max by (cluster, query) (moldau_sql_query_owner_denied) > 0
         for: 2m
         labels:
           severity: critical
@@ -499,7 +507,7 @@ groups:
           summary: "SQL query {{ $labels.query }} is paused for its owner"
           description: "The owner of a persistent query has lost access to one of its topics, or has been removed. Run `EXPLAIN` with the query's ID to see the cause. Then change the owner with `ALTER QUERY`, restore the access, or terminate the query."
       - alert: MoldauSQLQueryRetrying
-        expr: sum by (query) (increase(moldau_sql_query_failures_total[5m])) > 3
+        expr: sum by (cluster, query) (increase(moldau_sql_query_failures_total[5m])) > 3
         for: 5m
         labels:
           severity: warning
@@ -507,7 +515,7 @@ groups:
           summary: "SQL query {{ $labels.query }} keeps retrying"
           description: "A persistent query repeatedly restarts or retries, for example because a topic or the schema registry is unavailable. Run `EXPLAIN` with the query's ID to see its errors."
       - alert: MoldauSQLRecordsSkipped
-        expr: sum by (query) (increase(moldau_sql_query_processing_errors_total[10m])) > 0
+        expr: sum by (cluster, query) (increase(moldau_sql_query_processing_errors_total[10m])) > 0
         for: 0m
         labels:
           severity: warning
@@ -515,7 +523,7 @@ groups:
           summary: "SQL query {{ $labels.query }} cannot process some records"
           description: "The query skips records that it cannot decode or encode, and an expression that fails yields NULL. Run `EXPLAIN` with the query's ID, or read the processing log. See docs/how-to/run-sql.md."
       - alert: MoldauSQLQueryLag
-        expr: sum by (query) (moldau_sql_query_lag_records) > 100000
+        expr: sum by (cluster, query) (moldau_sql_query_lag_records) > 100000
         for: 15m
         labels:
           severity: warning
@@ -531,15 +539,15 @@ groups:
           summary: "SQL server {{ $labels.instance }} does not follow the command topic"
           description: "The server cannot apply a command, usually because a newer release wrote it. Its queries keep running, but it rejects changes and its catalog is outdated. The server's log names the command and the cause. Upgrade the server to the release of the other servers."
       - alert: MoldauBalancerBlocked
-        expr: max(moldau_balancer_finding_blocked) > 0
+        expr: max by (cluster) (moldau_balancer_finding_blocked unless (moldau_balancer_finding_blocked{kind="dead-broker"} and on (cluster) up{job="moldau"} == 0)) > 0
         for: 10m
         labels:
           severity: critical
         annotations:
           summary: "The balancer cannot solve a problem of the cluster"
-          description: "A broker is dead or a disk is filling up, and no plan moves all affected replicas. The console's Balance page gives the reason. Usually the cluster needs another broker or more disk space."
+          description: "A broker is dead or a disk is filling up, and no plan moves all affected replicas. While MoldauNodeDown fires, this alert omits dead brokers. The console's Balance page gives the reason. Usually the cluster needs another broker or more disk space."
       - alert: MoldauBalancerWaiting
-        expr: max(moldau_balancer_finding{kind=~"dead-broker|full-disk"}) > 0 unless max(moldau_balancer_task_running + on (instance) max by (instance) (moldau_balancer_finding_blocked)) > 0
+        expr: max by (cluster) (moldau_balancer_finding{kind=~"dead-broker|full-disk"}) > 0 unless max by (cluster) (moldau_balancer_task_running + on (cluster, instance) max by (cluster, instance) (moldau_balancer_finding_blocked)) > 0
         for: 15m
         labels:
           severity: warning
@@ -547,7 +555,7 @@ groups:
           summary: "An urgent plan of the balancer is waiting"
           description: "A broker is dead or a disk is filling up. The balancer only proposes, is outside its time windows, or is pausing after a failed or stopped task. Review the plan on the console's Balance page, and execute it."
       - alert: MoldauBalancerTaskFailed
-        expr: max(moldau_balancer_last_task_failed) > 0
+        expr: max by (cluster) (moldau_balancer_last_task_failed) > 0
         for: 1m
         labels:
           severity: warning

@@ -31,18 +31,19 @@ spec:
       relabelings:
         - {targetLabel: job, replacement: {{ $node | ternary "moldau" $component }}}
         - {targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
-        - {targetLabel: moldau_cluster, replacement: {{ quote $cluster }}}
+        - {targetLabel: host, sourceLabels: [__meta_kubernetes_pod_node_name]}
+        - {targetLabel: cluster, replacement: {{ quote $cluster }}}
 {{- end }}
 {{- end }}
 {{- if $metrics.rules.enabled }}
-{{- /* Each selector is limited to this cluster. Otherwise a healthy cluster could hide the failure of another one. */}}
-{{- $scope := printf "{moldau_cluster=%q" $cluster }}
+{{- /* Each selector is limited to this cluster. Otherwise the rules of each release would report every cluster. */}}
+{{- $scope := printf "{cluster=%q" $cluster }}
 {{- $rules := .Files.Get "files/alerts.yml" | fromYaml }}
 {{- range $rules.groups }}
 {{- range .rules }}
 {{- $expr := regexReplaceAll `\b((?:kafka|moldau)_\w+|up)\b` .expr (print "${1}" $scope "}") }}
 {{- $_ := set . "expr" (replace (print $scope "}{") (print $scope ",") $expr) }}
-{{- $_ = merge .labels (dict "namespace" $.Release.Namespace "moldau_cluster" $cluster) }}
+{{- $_ = merge .labels (dict "namespace" $.Release.Namespace) }}
 {{- end }}
 {{- end }}
 ---

@@ -3,12 +3,12 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"regexp"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
+
+	"github.com/moldau/moldau/deploy/monitoring"
 )
 
 // MonitoringAPI is the API version of the Prometheus operator's resources.
@@ -55,7 +55,7 @@ func (c *Cluster) Monitors(alerts []byte) ([]*unstructured.Unstructured, error) 
 	return append(objects, c.monitoringObject("PrometheusRule", c.Cluster, ComponentNode, rules)), err
 }
 
-// scope returns the value of the label moldau_cluster.
+// scope returns the value of the label cluster.
 func (c *Cluster) scope() string { return c.Namespace + "/" + c.Cluster }
 
 func (c *Cluster) podMonitor(name, component, job string, endpoint fields) *unstructured.Unstructured {
@@ -65,7 +65,8 @@ func (c *Cluster) podMonitor(name, component, job string, endpoint fields) *unst
 	endpoint["relabelings"] = []any{
 		fields{"action": "replace", "targetLabel": "job", "replacement": job},
 		fields{"action": "replace", "targetLabel": "instance", "sourceLabels": []any{"__meta_kubernetes_pod_name"}},
-		fields{"action": "replace", "targetLabel": "moldau_cluster", "replacement": c.scope()},
+		fields{"action": "replace", "targetLabel": "host", "sourceLabels": []any{"__meta_kubernetes_pod_node_name"}},
+		fields{"action": "replace", "targetLabel": "cluster", "replacement": c.scope()},
 	}
 	labels := fields{}
 	for label, value := range c.Selector(component) {
@@ -74,7 +75,7 @@ func (c *Cluster) podMonitor(name, component, job string, endpoint fields) *unst
 	return c.monitoringObject("PodMonitor", name, component, fields{"selector": fields{"matchLabels": labels}, "podMetricsEndpoints": []any{endpoint}})
 }
 
-// scopeAlerts limits each selector to this cluster. Otherwise a healthy cluster could hide the failure of another cluster.
+// scopeAlerts limits each selector to this cluster. Otherwise the rules of each cluster would report all clusters.
 func (c *Cluster) scopeAlerts(alerts []byte) (fields, error) {
 	var file struct {
 		Groups []struct {
@@ -85,15 +86,13 @@ func (c *Cluster) scopeAlerts(alerts []byte) (fields, error) {
 	if err := yaml.UnmarshalStrict(alerts, &file); err != nil {
 		return nil, fmt.Errorf("cannot parse the alerts: %w", err)
 	}
-	metric, matcher := regexp.MustCompile(`\b((?:kafka|moldau)_\w+|up)\b`), fmt.Sprintf("{moldau_cluster=%q", c.scope())
 	var groups []any
 	for _, group := range file.Groups {
 		var rules []any
 		for _, rule := range group.Rules {
-			expression := metric.ReplaceAllString(fmt.Sprint(rule["expr"]), "${1}"+matcher+"}")
-			rule["expr"] = strings.ReplaceAll(expression, matcher+"}{", matcher+",")
+			rule["expr"] = monitoring.Scope(fmt.Sprint(rule["expr"]), fmt.Sprintf("cluster=%q", c.scope()))
 			if labels, ok := rule["labels"].(fields); ok {
-				labels["namespace"], labels["moldau_cluster"] = c.Namespace, c.scope()
+				labels["namespace"] = c.Namespace
 			}
 			rules = append(rules, rule)
 		}

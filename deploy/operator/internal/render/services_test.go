@@ -123,7 +123,7 @@ func TestNetworkPolicies(t *testing.T) {
 
 func TestAlertsCoverOneCluster(t *testing.T) {
 	rules, err := valid(t, base).scopeAlerts([]byte(`groups: [{name: a, rules: [{expr: 'up{job="moldau"} < max(kafka_x)'}]}]`))
-	const want = `up{moldau_cluster="ns/demo",job="moldau"} < max(kafka_x{moldau_cluster="ns/demo"})`
+	const want = `up{cluster="ns/demo",job="moldau"} < max(kafka_x{cluster="ns/demo"})`
 	if !strings.Contains(fmt.Sprint(rules), want) {
 		t.Errorf("got %v and %v, want %s", rules, err, want)
 	}

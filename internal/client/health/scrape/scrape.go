@@ -3,6 +3,7 @@ package scrape
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,6 +53,9 @@ type Target struct {
 type Config struct {
 	// Comment is the first paragraph of the file.
 	Comment string
+	// Cluster is the value of the label cluster. It also starts the names of the jobs, which must be unique
+	// among all clusters of a Prometheus server.
+	Cluster string
 	Targets []Target
 	// CAFile verifies the targets with TLS. If it is empty, the system's certificate authorities do.
 	CAFile string
@@ -74,6 +78,7 @@ func Local() Config {
 	c := Config{
 		Comment: "Scrapes a local node and its services at their default addresses. To write the addresses of a\n" +
 			"running cluster instead, run: moldau monitoring export DIR --brokers HOST:PORT",
+		Cluster: "local",
 		Targets: []Target{{Kind: Node, Address: "127.0.0.1:9644"}},
 	}
 	for _, s := range []struct{ kind, port, note string }{
@@ -107,13 +112,27 @@ func (c Config) Secrets() (all []Secret) {
 	return all
 }
 
+// header names the Alertmanagers through a separate file, which remains when prometheus.yml is generated again.
+const header = `# The alerts and dashboards depend on the labels cluster, job and host.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+rule_files:
+  - alerts.yml
+alerting:
+  alertmanagers:
+    # To send notifications, create this file with the line: - targets: ["ALERTMANAGER:9093"]
+    - file_sd_configs: [{files: [alertmanagers.yml]}]
+scrape_configs:
+`
+
 // Render returns the content of prometheus.yml. It loads the rules from alerts.yml.
 func (c Config) Render() []byte {
 	var b strings.Builder
 	for line := range strings.Lines(c.Comment) {
 		fmt.Fprintf(&b, "# %s\n", oneLine(line))
 	}
-	b.WriteString("# The alerts and dashboards depend on the label job.\nglobal:\n  scrape_interval: 15s\n  evaluation_interval: 15s\nrule_files:\n  - alerts.yml\nscrape_configs:\n")
+	b.WriteString(header)
 	jobs := map[string]int{} // by kind
 	for rest := slices.Clone(c.Targets); len(rest) > 0; {
 		first := rest[0]
@@ -131,16 +150,16 @@ func (c Config) Render() []byte {
 // their kind, from 1. It relies on Go's quoted strings being valid YAML strings.
 func (c Config) writeJob(b *strings.Builder, targets []Target, number int) {
 	first := targets[0]
-	name := first.Kind
-	var labels, tls []string
+	name := c.Cluster + "-" + first.Kind
 	if number > 1 { // the names of jobs must be unique
 		name += "-" + strconv.Itoa(number)
-		labels = append(labels, "job: "+first.Kind)
 	}
+	labels := fmt.Sprintf("cluster: %q, job: %s", c.Cluster, first.Kind)
 	if first.Optional {
-		labels = append(labels, `optional: "true"`)
+		labels += `, optional: "true"`
 	}
-	fmt.Fprintf(b, "  - job_name: %s\n", name)
+	fmt.Fprintf(b, "  - job_name: %q\n", name)
+	var tls []string
 	if first.TLS {
 		b.WriteString("    scheme: https\n")
 	}
@@ -160,16 +179,14 @@ func (c Config) writeJob(b *strings.Builder, targets []Target, number int) {
 	if tls != nil {
 		fmt.Fprintf(b, "    tls_config: {%s}\n", strings.Join(tls, ", "))
 	}
-	b.WriteString("    static_configs:\n      - targets:\n")
+	b.WriteString("    static_configs:\n")
 	for _, t := range targets {
-		fmt.Fprintf(b, "          - %q", t.Address)
+		fmt.Fprintf(b, "      - targets: [%q]", t.Address)
 		if t.Note != "" {
 			fmt.Fprintf(b, " # %s", oneLine(t.Note))
 		}
-		b.WriteString("\n")
-	}
-	if labels != nil {
-		fmt.Fprintf(b, "        labels: {%s}\n", strings.Join(labels, ", "))
+		host, _, _ := net.SplitHostPort(t.Address) // Prometheus reports an invalid address
+		fmt.Fprintf(b, "\n        labels: {%s, host: %q}\n", labels, host)
 	}
 }
 
