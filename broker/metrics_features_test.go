@@ -38,6 +38,7 @@ func TestFeatureMetricsMove(t *testing.T) {
 	defer w.stop()
 	w.scrape()
 	w.shareGroup()
+	w.orderedShareGroup()
 	w.tenant(w.client())
 	w.clientTelemetry(w.client())
 	for _, name := range w.names {
@@ -67,6 +68,24 @@ func (w *metricsWorld) shareGroup() {
 		"moldau_share_deliveries_total": 4, "moldau_share_delivery_limit_reached_total": 1, "moldau_share_locks_renewed_total": 1,
 		`moldau_share_deliveries_ended_total{outcome="accepted"}`: 1, `moldau_share_deliveries_ended_total{outcome="rejected"}`: 1,
 	})
+}
+
+func (w *metricsWorld) orderedShareGroup() {
+	c := w.client()
+	c.configureGroup("o", "moldau.share.order=key", "moldau.share.order.waiting.max=1")
+	m := c.joinShare("o", "a", "t")
+	m.expect("")
+	c.enqueue(withKeys(w.t, batch.CodecNone, "x x x"))
+	m.await("3-3#1")
+	const labels = `group="o",partition="0",topic="t"`
+	w.want(map[string]float64{
+		`moldau_share_records{state="waiting"}`: 1, "moldau_share_order_blocking_offset{" + labels + "}": 3,
+	})
+	m.ack(acks(3, 3, ackAccept))
+	m.await("4-4#1")
+	w.want(map[string]float64{"moldau_share_order_blocking_offset{" + labels + "}": 4})
+	first := w.value("moldau_share_order_stalled_seconds", labels)
+	w.await("a longer stall", func() bool { return w.value("moldau_share_order_stalled_seconds", labels) > first })
 }
 
 // setConfigs sets the configs of a resource, which are given as name=value.

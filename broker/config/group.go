@@ -52,6 +52,10 @@ type ShareGroup struct {
 	RedeliveryBackoff, RedeliveryBackoffMax time.Duration
 	DelayHeader                             string // empty if records cannot be delayed
 
+	Ordered         bool   // moldau.share.order is key
+	OrderHeader     string // empty if the record's key defines the order
+	OrderWaitingMax int
+
 	DeadLetterTopic      string // empty if the group has no dead-letter queue
 	DeadLetterCopyRecord bool
 	DeadLetterAutoCreate bool   // errors.deadletterqueue.auto.create.topics.enable
@@ -94,6 +98,9 @@ func ResolveGroup(l Layers) Group {
 			RedeliveryBackoff:       r.ms("moldau.share.redelivery.backoff.ms"),
 			RedeliveryBackoffMax:    r.ms("moldau.share.redelivery.backoff.max.ms"),
 			DelayHeader:             r.value("moldau.share.delay.header").Text,
+			Ordered:                 r.value("moldau.share.order").Text == "key",
+			OrderHeader:             r.value("moldau.share.order.header").Text,
+			OrderWaitingMax:         r.int("moldau.share.order.waiting.max"),
 			DeadLetterTopic:         r.value(deadLetterTopicName).Text,
 			DeadLetterCopyRecord:    r.value("errors.deadletterqueue.copy.record.enable").Bool,
 			DeadLetterAutoCreate:    r.broker("errors.deadletterqueue.auto.create.topics.enable").Bool,

@@ -21,6 +21,18 @@ func perGroupEntries() []Entry {
 			Doc: "The dead-letter topic of a share group. An empty name disables the dead-letter queue."},
 		{Name: "moldau.share.delay.header", Type: String, Scope: ScopeGroup, Default: value(""), Dynamic: Cluster, Importance: Low,
 			Doc: "The name of a record header that delays the record's first delivery to a share group. Its value is a Unix time in milliseconds, an RFC 3339 time, or a duration such as 90s after the record's timestamp. An empty name disables delays."},
+		{Name: "moldau.share.order", Type: String, Scope: ScopeGroup, Default: value("none"),
+			Valid: oneOf{"none", "key"}, Dynamic: Cluster, Importance: Medium,
+			Doc: "With key, a share group receives a record only after all earlier records with the same key " +
+				"in its partition are complete. Records without a key are not ordered. It needs cluster level 5."},
+		{Name: "moldau.share.order.header", Type: String, Scope: ScopeGroup, Default: value(""),
+			Dynamic: Cluster, Importance: Low,
+			Doc: "The name of a record header that replaces the key for moldau.share.order. " +
+				"A record without that header is ordered by its key."},
+		{Name: "moldau.share.order.waiting.max", Type: Int, Scope: ScopeGroup, Default: value("1000"),
+			Valid: between{1, 10_000}, Dynamic: Cluster, Importance: Low,
+			Doc: "The number of records of one partition that may wait for earlier records of their keys. " +
+				"At this limit, the partition delivers no later records until a blocking record is complete."},
 		{Name: "moldau.share.redelivery.backoff.max.ms", Type: Int, Scope: ScopeGroup, Default: value("300000"), Valid: atLeast{0}, Dynamic: Cluster, Importance: Low,
 			Doc: "The limit up to which moldau.share.redelivery.backoff.ms doubles."},
 		{Name: "moldau.share.redelivery.backoff.ms", Type: Int, Scope: ScopeGroup, Default: value("0"), Valid: atLeast{0}, Dynamic: Cluster, Importance: Low,

@@ -1,24 +1,52 @@
 package observe
 
+import "strconv"
+
 // Shares holds the statistics of the share partitions that this broker leads.
 type Shares struct {
 	Sessions, Partitions int
 	// Locked, Delayed and Archiving are the current numbers of records that a consumer holds, that
 	// wait for their delivery time, and that wait for the dead-letter topic.
 	Locked, Delayed, Archiving int64
+	// Waiting is the current number of records that wait for an earlier record of their key.
+	Waiting int64
+	Stalls  []ShareStall
 	// The remaining fields count records since the broker started.
 	Acquired, Accepted, Released, Rejected, Renewed, Expired, Exhausted, DeadLettered int64
+}
+
+// ShareStall is a share partition that is ordered by key and admits no new records.
+type ShareStall struct {
+	Group, Topic string
+	Partition    int32
+	Offset       int64 // of the blocking record
+	StalledMs    int64
+}
+
+func (e emitter) shareStall(s *ShareStall) {
+	labels := []string{"group", s.Group, "topic", s.Topic, "partition", strconv.Itoa(int(s.Partition))}
+	e.gauge("moldau_share_order_stalled_seconds",
+		"Time since an ordered share partition that is at a limit, such as moldau.share.order.waiting.max, "+
+			"has admitted a record. A broker reports its 100 longest stalls.", float64(s.StalledMs)/1000, labels...)
+	e.gauge("moldau_share_order_blocking_offset",
+		"Offset of the record that keeps an ordered share partition at its limit.", float64(s.Offset), labels...)
 }
 
 func (e emitter) shares(s *Shares) {
 	e.gauge("kafka_server_sharesessioncache_sharesessionscount", "Number of share sessions.", float64(s.Sessions))
 	e.gauge("moldau_share_partitions", "Number of share partitions that this broker has loaded for consumers.", float64(s.Partitions))
 	held := func(state string, n int64) {
-		e.gauge("moldau_share_records", "Records of share groups that a consumer holds (acquired), that wait for their delivery time (delayed), or that wait for the dead-letter topic (archiving).", float64(n), "state", state)
+		e.gauge("moldau_share_records", "Records of share groups that a consumer holds (acquired), or that wait "+
+			"for their delivery time (delayed), for the dead-letter topic (archiving) or for their key (waiting).",
+			float64(n), "state", state)
 	}
 	held("acquired", s.Locked)
 	held("delayed", s.Delayed)
 	held("archiving", s.Archiving)
+	held("waiting", s.Waiting)
+	for i := range s.Stalls {
+		e.shareStall(&s.Stalls[i])
+	}
 	ended := func(outcome string, n int64) {
 		e.counter("moldau_share_deliveries_ended_total", "Deliveries to share consumers that were accepted, released or rejected, or whose lock expired.", uint64(n), "outcome", outcome)
 	}

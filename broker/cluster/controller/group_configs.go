@@ -1,8 +1,11 @@
 package controller
 
 import (
+	"strings"
+
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 // checkGroupResource returns an error if configs cannot be set on the group. The group does not
@@ -15,6 +18,13 @@ func (x *decisionBuilder) checkGroupResource(name string) *apiError {
 }
 
 func (x *decisionBuilder) checkGroupSettings(after namedSettings) *apiError {
+	for _, s := range after {
+		// A leader of version 0.5.0 would deliver the records in any order.
+		if strings.HasPrefix(s.Name, "moldau.share.order") && x.img.Level() < clusterlevel.Version06 {
+			return apiErrorf(kafka.ErrInvalidConfig, "%s needs cluster level %d: finalize the upgrade first.",
+				s.Name, clusterlevel.Version06)
+		}
+	}
 	defaults := x.img.ExplicitConfigs(metaimage.Resource{Type: metaimage.ResourceBroker})
 	if err := x.m.cfg.Configs.ValidateGroupSet(after, defaults); err != nil {
 		return toAPIError(err)

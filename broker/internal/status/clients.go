@@ -32,8 +32,14 @@ func topicStats(name string, t *api.TopicStats) observe.Topic {
 }
 
 // Shares returns the metrics of share partitions.
-func Shares(st leader.Stats) observe.Shares {
+func Shares(service *leader.Service) observe.Shares {
+	st := service.Stats()
+	var stalls []observe.ShareStall
+	for _, s := range service.Stalls() {
+		stalls = append(stalls, observe.ShareStall(s))
+	}
 	return observe.Shares{
+		Waiting: st.Waiting, Stalls: stalls,
 		Sessions: st.Sessions, Partitions: st.Partitions, Locked: st.Locked, Delayed: st.Delayed, Archiving: st.Archiving,
 		Acquired: st.Acquired, Accepted: st.Accepted, Released: st.Released, Rejected: st.Rejected, Renewed: st.Renewed,
 		Expired: st.Expired, Exhausted: st.Exhausted, DeadLettered: st.DeadLettered,

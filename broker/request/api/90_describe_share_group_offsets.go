@@ -47,7 +47,7 @@ func (h *Handler) describeShareGroupOffsets(req *server.Request, r *kmsg.Describ
 			g.Topics = h.listedSharePartitions(&may, asked.Topics)
 		}
 		if shareapi.Requested(r) {
-			h.addInFlight(&g)
+			h.addInFlight(&may, &g)
 		} else {
 			h.addShareLag(h.shareOffsets(&g))
 		}
@@ -58,14 +58,18 @@ func (h *Handler) describeShareGroupOffsets(req *server.Request, r *kmsg.Describ
 
 // addInFlight adds the in-flight records of the partitions that this broker leads. A topic that the
 // caller may not describe has no ID in g.
-func (h *Handler) addInFlight(g *shareOffsetsGroup) {
+func (h *Handler) addInFlight(may *access.Permissions, g *shareOffsetsGroup) {
 	img := h.cfg.Manager.Image()
 	for _, t := range g.Topics {
 		for i := range t.Partitions {
 			id := kafka.TopicPartition{Topic: t.TopicID, Partition: t.Partitions[i].Partition}
 			if p := img.Partition(id); p != nil && p.Leader == h.cfg.Settings.NodeID {
 				var f shareapi.InFlight
-				f.Acquired, f.Delayed, f.Archiving = h.shares.Held(state.Key{Group: g.GroupID, TopicPartition: id})
+				key := state.Key{Group: g.GroupID, TopicPartition: id}
+				f.Acquired, f.Delayed, f.Archiving = h.shares.Held(key)
+				if f.Order = h.shares.Order(key); f.Order != nil && !may.May(acl.Read, acl.Topic, t.Topic) {
+					f.Order.HideKeys()
+				}
 				f.AddTo(&t.Partitions[i].UnknownTags)
 			}
 		}

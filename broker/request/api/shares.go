@@ -131,11 +131,17 @@ func (s shareHost) OffsetAt(hd *shard.Handle, timestamp int64) (int64, kafka.Err
 
 func (shareHost) ReadError(err error) kafka.ErrorCode { return readError(err) }
 
-func (s shareHost) Records(h batch.Header, raw []byte, visit func(*batch.Record)) error {
+func (s shareHost) Body(h batch.Header, raw []byte, use func(body []byte) error) error {
 	return s.h.unpack.withBody(h, raw, func(body []byte) error {
 		if err := checkRecords(h, body); err != nil {
 			return err
 		}
+		return use(body)
+	})
+}
+
+func (s shareHost) Records(h batch.Header, raw []byte, visit func(*batch.Record)) error {
+	return s.Body(h, raw, func(body []byte) error {
 		var r batch.Record
 		for it := batch.Records(h, body); ; visit(&r) {
 			next, ok, err := it.Next()

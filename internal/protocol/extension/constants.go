@@ -67,6 +67,7 @@ const (
 	TagShareEpochs        = 10003
 	TagShareReplaces      = 10002
 	TagShareInFlight      = 10400
+	TagShareOrder         = 10401
 )
 
 // Operations.

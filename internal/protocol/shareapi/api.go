@@ -5,6 +5,7 @@ package shareapi
 
 import (
 	"encoding/binary"
+	"encoding/json"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,6 +17,8 @@ type InFlight struct {
 	Acquired  int64 `json:"acquired"`  // locked by a member
 	Delayed   int64 `json:"delayed"`   // waiting for their delivery time
 	Archiving int64 `json:"archiving"` // waiting for the dead-letter topic
+	// Order is nil unless the group is ordered by key, and members fetch from the partition.
+	Order *Order `json:"order,omitempty"`
 }
 
 // Request adds the field to a request.
@@ -35,15 +38,26 @@ func (f InFlight) AddTo(tags *kmsg.Tags) {
 		value = binary.BigEndian.AppendUint64(value, uint64(n))
 	}
 	tags.Set(extension.TagShareInFlight, value)
+	if f.Order != nil {
+		value, _ = json.Marshal(f.Order) // the type has only numbers and text
+		tags.Set(extension.TagShareOrder, value)
+	}
 }
 
 // Parse returns the counts in the tags of a response's partition, or nil if there are none.
 func Parse(tags *kmsg.Tags) (f *InFlight) {
+	var order *Order
 	tags.Each(func(key uint32, value []byte) {
+		if key == extension.TagShareOrder && json.Unmarshal(value, &order) != nil {
+			order = nil
+		}
 		if key == extension.TagShareInFlight && len(value) >= 3*8 {
 			at := func(i int) int64 { return int64(binary.BigEndian.Uint64(value[8*i:])) }
 			f = &InFlight{Acquired: at(0), Delayed: at(1), Archiving: at(2)}
 		}
 	})
+	if f != nil {
+		f.Order = order
+	}
 	return f
 }

@@ -73,6 +73,7 @@ type fetch struct {
 	wait    *shard.FetchWait
 	held    int  // the memory of the acquired records
 	needed  int  // the memory that was not available in the current round, or 0
+	granted int  // the memory for which the previous round has waited, or 0
 	got     bool // records were acquired
 	remote  bool // a partition is waiting for the object store
 }
@@ -123,6 +124,7 @@ func (f *fetch) gather() {
 	start := clk.Mono()
 	deadline := start.Add(f.MaxWait)
 	f.s.unsent.Trim(start)
+	f.s.decoded.trim(start)
 	for {
 		left := deadline.Sub(clk.Mono())
 		f.needed = 0
@@ -142,8 +144,10 @@ func (f *fetch) gather() {
 			if !f.Memory.Await(f.needed) {
 				return
 			}
+			f.granted = f.needed
 			continue
 		}
+		f.granted = 0
 		f.Memory.Hold(f.held) // a sleeping fetch holds no memory
 		if f.remote {
 			left = min(left, remote.PollInterval)
@@ -151,6 +155,7 @@ func (f *fetch) gather() {
 		done := f.got || f.failed() || f.ss.closed.Load() || left <= 0 || f.MinBytes <= 0 && !loading && !again
 		if !done && !again {
 			done = !f.sleep(left)
+			f.set = f.s.settingsOf(f.ss.member.group) // the order may have been enabled since
 		}
 		f.unwatch()
 		if done {

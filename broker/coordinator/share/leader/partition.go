@@ -12,7 +12,9 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/internal/base/retry"
 )
 
@@ -37,6 +39,9 @@ type partition struct {
 	kick        chan struct{}      // wakes run
 	stateEpoch  int32              // owned by run
 	epochs      []state.EpochStart // of the log, which do not change within a leader epoch; owned by run
+	checkedAt   clock.Mono         // see releaseDeleted; owned by run
+	acquiring   longlock.Lock      // held by a fetch of an ordered group while it reads and acquires
+	decoded     []*decoded         // by offset; guarded by s.decoded.mu
 
 	mu       sync.Mutex
 	window   *window.Window // nil while loading and after drop
@@ -202,7 +207,9 @@ func (p *partition) run() {
 	defer timer.Stop()
 	for {
 		wait, dirty := leadershipCheck, false
-		p.change(p.s.settingsOf(p.key.Group), func(w *window.Window, now window.Now) {
+		set := p.s.settingsOf(p.key.Group)
+		p.releaseDeleted(set)
+		p.change(set, func(w *window.Window, now window.Now) {
 			dirty = p.next != nil || w.Version() != p.stored
 			if at, ok := w.Deadline(); ok {
 				wait = min(wait, at.Sub(now.Mono))

@@ -1,14 +1,12 @@
 package leader
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/moldau/moldau/broker/coordinator/share/window"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/broker/storage/consumerread"
@@ -60,27 +58,29 @@ func count(list []window.Acquired) (n int64) {
 	return n
 }
 
-// acquireFrom reads one partition without a lock and then acquires what is still available. It
-// reports whether the lowest available offset has changed.
-func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (moved bool, err error) {
+// scanLog reads, verifies and decrypts the batches up to the last wanted offset. It returns nil if there
+// are none, or if reserve denies their memory. The caller must release the scan's extent.
+func (f *fetch) scanLog(pt *part, plan seglog.ReadPlan, wanted []window.Range, reserve func(int) bool) (*scan, error) {
 	var ext *logdir.Extent
+	var err error
 	if root := pt.answer.Remote; root != nil {
 		ext = f.s.cfg.Tier.Reader().Read(root, plan)
 	} else {
 		ext, err = pt.p.replica.Read(plan)
 	}
 	if ext == nil {
-		return false, err
+		return nil, err
 	}
-	size := buffer.ClassSize(int(ext.Len))
-	if !f.Memory.Hold(f.held + size) {
+	if !reserve(buffer.ClassSize(int(ext.Len))) {
 		ext.Release()
-		f.needed = cmp.Or(f.needed, size)
-		return false, nil
+		return nil, nil
 	}
-	sc := scan{p: pt.p, reader: pt.p.newReader(ext), header: f.set.DelayHeader, found: window.Found{From: plan.From}}
+	sc := &scan{p: pt.p, reader: pt.p.newReader(ext), found: window.Found{From: plan.From}}
+	if !f.set.Ordered { // an ordered group finds the delays when it decodes the keys
+		sc.header = f.set.DelayHeader
+	}
 	defer sc.reader.close()
-	if err = sc.run(pt.wanted); err == nil && pt.answer.Aborted && len(sc.transactional) > 0 {
+	if err = sc.run(wanted); err == nil && pt.answer.Aborted && len(sc.transactional) > 0 {
 		err = sc.voidAborted(pt.answer.Remote != nil)
 	}
 	if err == nil {
@@ -92,8 +92,22 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 	}
 	if err != nil {
 		ext.Release()
+		return nil, err
+	}
+	return sc, nil
+}
+
+// acquireFrom reads one partition without a lock and then acquires what is still available. It
+// reports whether the lowest available offset has changed.
+func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (moved bool, err error) {
+	if f.set.Ordered {
+		return f.acquireOrdered(pt, plan, records)
+	}
+	sc, err := f.scanLog(pt, plan, pt.wanted, f.reserve)
+	if sc == nil {
 		return false, err
 	}
+	ext := sc.reader.ext
 	pt.p.change(f.set, func(w *window.Window, now window.Now) {
 		if !f.ss.closed.Load() {
 			demand := window.Demand{Member: f.ss.member.id, MaxRecords: records, BatchSize: f.BatchSize, Exact: f.Exact}
@@ -115,7 +129,7 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 	last := slices.IndexFunc(sc.found.Batches, func(b window.Range) bool { return b.Last >= pt.Acquired[len(pt.Acquired)-1].Last })
 	ext.Off, ext.Len = ext.Off+sc.positions[first], sc.positions[last+1]-sc.positions[first]
 	kept, _ := consumerread.DropEmpty(ext.Unsealed())
-	ext.Len = int64(len(kept))
+	ext.Len = int64(len(f.trim(pt, kept)))
 	pt.Extent = ext
 	return moved, nil
 }
@@ -325,26 +339,14 @@ func (sc *scan) inspect(position int64, h batch.Header) error {
 		sc.reportInvalidDelay(h.BaseOffset)
 		return nil
 	}
-	if errors.Is(err, batch.ErrMemoryLimit) {
-		replica := sc.p.replica
-		sc.p.s.cfg.Events.Emit(shard.ReadFailed{Topic: replica.Topic, Partition: replica.ID.Partition, Err: err})
-	}
+	sc.p.reportUnreadable(err)
 	hole(h.NextOffset())
 	return err
 }
 
 // dueOf returns the delivery time in a record's last delay header, or 0.
 func (sc *scan) dueOf(r *batch.Record) int64 {
-	var value []byte
-	for it := r.Headers(); sc.header != ""; {
-		h, ok := it.Next()
-		if !ok {
-			break
-		}
-		if string(h.Key) == sc.header {
-			value = h.Value
-		}
-	}
+	value := lastHeader(r, sc.header)
 	if value == nil {
 		return 0
 	}

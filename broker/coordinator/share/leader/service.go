@@ -18,6 +18,7 @@
 package leader
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -49,6 +50,8 @@ type Host interface {
 	// Records calls visit for each record of an encoded batch. The record is valid during the call.
 	// If the batch is malformed, Records returns an error before the first call.
 	Records(h batch.Header, raw []byte, visit func(*batch.Record)) error
+	// Body is like Records, but calls use once with all decompressed records.
+	Body(h batch.Header, raw []byte, use func(body []byte) error) error
 	// StateTopic returns __share_group_state. It creates the topic if create is true. If the topic
 	// is missing, it returns nil and the reason.
 	StateTopic(create bool) (*metaimage.Topic, string)
@@ -79,9 +82,10 @@ type Config struct {
 
 // Service holds the share sessions and share partitions of a broker. It is safe for concurrent use.
 type Service struct {
-	cfg    Config
-	wg     sync.WaitGroup
-	unsent responsemem.Pool // the verified batches of responses
+	cfg     Config
+	wg      sync.WaitGroup
+	unsent  responsemem.Pool // the verified batches of responses
+	decoded decodedCache
 
 	mu         sync.Mutex
 	closed     bool
@@ -100,6 +104,7 @@ func New(cfg Config) *Service {
 		sessions: map[member]*Session{}, byConn: map[any][]*Session{}, partitions: map[state.Key]*partition{},
 	}
 	s.unsent.SetSize(cfg.RecordBytes)
+	s.decoded.clock, s.decoded.limit = cfg.Clock, int(cmp.Or(cfg.RecordBytes/decodedShare, decodedBytesDefault))
 	return s
 }
 
@@ -126,6 +131,7 @@ func (s *Service) settingsOf(group string) *settings {
 		LockDuration: c.RecordLockDuration, DeliveryLimit: int16(c.DeliveryCountLimit), LocksMax: int64(c.PartitionMaxRecordLocks),
 		Renew: c.RenewAcknowledge, DeadLetters: c.DeadLetterTopic != "" && groupconfig.DeadLettersEnabled(img),
 		Backoff: c.RedeliveryBackoff, BackoffMax: c.RedeliveryBackoffMax,
+		Order: window.OrderRules{Enabled: c.Ordered, Header: c.OrderHeader, WaitingMax: int64(c.OrderWaitingMax)},
 	}}
 }
 
@@ -190,6 +196,8 @@ type Stats struct {
 	// Locked, Delayed and Archiving are the numbers of records that are locked by a consumer, wait
 	// for their delivery time, and wait for the dead-letter topic.
 	Locked, Delayed, Archiving int64
+	// Waiting is the number of records that wait for an earlier record of their key.
+	Waiting int64
 }
 
 // Stats returns the current statistics.
@@ -201,6 +209,7 @@ func (s *Service) Stats() Stats {
 		p.mu.Lock()
 		if p.window != nil {
 			st.add(p.totals)
+			st.Waiting += p.window.Waiting()
 			locked, delayed, archiving := p.window.Held()
 			st.Locked, st.Delayed, st.Archiving = st.Locked+locked, st.Delayed+delayed, st.Archiving+archiving
 		}

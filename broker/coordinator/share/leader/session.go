@@ -139,6 +139,7 @@ func (s *Service) end(ss *Session, set *settings, now window.Now) {
 	delete(s.sessions, ss.member)
 	if len(s.sessions) == 0 {
 		s.unsent.Clear()
+		s.decoded.clear()
 	}
 	s.entries -= len(ss.entries)
 	used := make([]*partition, 0, len(ss.used))

@@ -225,6 +225,17 @@ func (w *world) OffsetAt(hd *shard.Handle, timestamp int64) (int64, kafka.ErrorC
 
 func (w *world) ReadError(error) kafka.ErrorCode { return kafka.ErrKafkaStorageError }
 
+func (w *world) Body(h batch.Header, raw []byte, use func([]byte) error) error {
+	body, err := batch.NewCodecs(batch.Limits{}).Body(h, raw)
+	if err == nil {
+		_, err = batch.RecordsEnd(h, body)
+	}
+	if err != nil {
+		return err
+	}
+	return use(body)
+}
+
 func (w *world) Records(h batch.Header, raw []byte, visit func(*batch.Record)) error {
 	for it := batch.Records(h, raw[batch.HeaderSize:]); ; {
 		r, ok, err := it.Next()

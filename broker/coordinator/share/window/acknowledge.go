@@ -163,11 +163,13 @@ func (w *Window) ReleaseAll(member string, rules *Rules) {
 	w.tidy()
 }
 
-// Tick ends the locks and delays that are due, and reports whether there were any.
+// Tick ends the locks and delays that are due, and reports whether there were any. It also applies a
+// change of rules.Order, so it must precede the other calls with those rules.
 func (w *Window) Tick(rules *Rules, now Now) (changed bool) {
 	if invariant.Enabled {
 		defer w.auditTick(w.clone(), rules, now)
 	}
+	w.follow(&rules.Order, now)
 	for i := range w.runs {
 		r := &w.runs[i]
 		if r.state == state.Acquired && r.until <= now.Mono {

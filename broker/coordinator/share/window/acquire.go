@@ -68,6 +68,9 @@ func (w *Window) room(rules *Rules) int64 {
 // Wanted appends the ranges from which up to maxRecords records can be acquired, in offset order.
 // The last range may extend beyond the end of the log.
 func (w *Window) Wanted(list []Range, maxRecords int64, rules *Rules) []Range {
+	if w.order != nil {
+		return w.wantedInOrder(list, maxRecords, rules)
+	}
 	if invariant.Enabled {
 		defer func(from int, maxRecords int64) { w.auditWanted(list[from:], maxRecords, rules) }(len(list), maxRecords)
 	}

@@ -60,6 +60,7 @@ func (s status) durable() status {
 // result of rule may change only at the ends of the ranges.
 func (w *Window) auditChange(op string, old *Window, rule func(offset int64, was status) status, ranges ...Range) {
 	w.auditShape(op)
+	w.auditOrder()
 	invariant.Check(w.start >= old.start && w.version >= old.version, "share window: %s has lowered the start offset or the version", op)
 	for _, offset := range samples(old, w, ranges...) {
 		if offset < old.start {

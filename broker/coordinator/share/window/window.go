@@ -49,6 +49,7 @@ type Rules struct {
 	// Backoff is the delay after the first failed delivery. It doubles with each further delivery,
 	// up to BackoffMax.
 	Backoff, BackoffMax time.Duration
+	Order               OrderRules
 }
 
 // Now is a reading of both clocks. Wall is in milliseconds.
@@ -116,6 +117,7 @@ type Window struct {
 	runs    []run
 	version uint64
 	counts  Counts
+	order   *order // nil unless the group is ordered by key
 }
 
 // New returns the window for a stored state, whose start offset must be known.
@@ -282,4 +284,5 @@ func (w *Window) tidy() {
 	}
 	clear(w.runs[len(kept):])
 	w.runs = kept
+	w.settle()
 }

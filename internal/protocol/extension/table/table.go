@@ -438,6 +438,13 @@ func Rows() []Row {
 			Encoding:   "Request: empty. Response: acquired, delayed and archiving records, each int64.",
 			Permission: "DESCRIBE on GROUP, DESCRIBE on TOPIC",
 		},
+		{
+			Name: "TagShareOrder", Kind: MessageTag, Number: 10401, Since: "0.6.0",
+			Messages:   []string{"DescribeShareGroupOffsetsResponse.Groups.Topics.Partitions"},
+			Purpose:    "accompanies TagShareInFlight for a group that is ordered by key, and names what blocks its keys.",
+			Encoding:   "`shareapi.Order` as JSON.",
+			Permission: "DESCRIBE on GROUP, DESCRIBE on TOPIC. The keys need READ on TOPIC.",
+		},
 
 		// Operations.
 		{
