@@ -140,7 +140,7 @@ func (a *App) NewContext(services map[string]string) (c Context, err error) {
 		_, err = admin.NewServiceSecurity(set) // checks the files without connecting
 	}
 	for _, name := range SortedKeys(services) {
-		if _, invalid := (ServiceFlag{Name: name}).parse(services[name]); invalid != nil {
+		if _, invalid := (ServiceFlag{Name: name}).parseList(services[name]); invalid != nil {
 			return c, invalid
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +28,8 @@ type ServiceFlag struct {
 
 // Register adds the flag to a command and its subcommands.
 func (f ServiceFlag) Register(a *App, c *cobra.Command, to *string, what string) {
-	c.PersistentFlags().StringVar(to, f.Name, a.Getenv(f.Variable), "URL of "+what+", as http://[user:password@]host:port (env "+f.Variable+", default "+f.Default+")")
+	const usage = "URL of %s, as http://[user:password@]host:port, or a list of its instances (env %s, default %s)"
+	c.PersistentFlags().StringVar(to, f.Name, a.Getenv(f.Variable), fmt.Sprintf(usage, what, f.Variable, f.Default))
 	flag := c.PersistentFlags().Lookup(f.Name)
 	flag.DefValue = redact.URL(flag.DefValue) // the help text shows it
 }
@@ -73,7 +75,7 @@ func ConnectFlag() ServiceFlag {
 }
 
 // Client returns the URL of the service, without credentials, and a client for it. address is the
-// value of the flag. The client authenticates with the credentials in the address, or else with
+// value of the flag, which can list several instances. The client authenticates with the credentials in the address, or else with
 // those of the global flags.
 func (f ServiceFlag) Client(a *App, address string, timeout time.Duration) (*url.URL, *http.Client, error) {
 	if err := a.applyContext(); err != nil {
@@ -97,19 +99,26 @@ func (f ServiceFlag) Client(a *App, address string, timeout time.Duration) (*url
 	if a.foreignService(f, address) {
 		t.withheld = fmt.Errorf("the password of context %s is not sent to the address in %s: unset the variable, and pass --%s or save the address in the context", a.context.name, f.Variable, f.Name)
 	}
-	u, err := f.parse(cmp.Or(address, f.Default))
+	urls, err := f.parseList(cmp.Or(address, f.Default))
 	if err != nil {
 		return nil, nil, err
+	}
+	u := urls[0]
+	t.next = security.Transport()
+	if len(urls) > 1 {
+		all := &instances{next: t.next, urls: urls, timeout: a.Timeout}
+		u, t.next = new(*all.choose(context.Background())), all
 	}
 	if u.User != nil {
 		password, _ := u.User.Password()
 		t.header = "Basic " + base64.StdEncoding.EncodeToString([]byte(u.User.Username()+":"+password))
 		u.User = nil
 	}
-	if security.Encrypted && u.Scheme == "http" && !admin.IsLoopback(u.Hostname()) {
+	isRemote := func(u *url.URL) bool { return !admin.IsLoopback(u.Hostname()) }
+	if security.Encrypted && u.Scheme == "http" && slices.ContainsFunc(urls, isRemote) {
 		t.withheld = fmt.Errorf("the password for a cluster with TLS is not sent without TLS: use https, or put credentials into the URL of --%s", f.Name)
 	}
-	t.origin, t.next = u.Scheme+"://"+u.Host, security.Transport()
+	t.origin = u.Scheme + "://" + u.Host
 	client := httpclient.Over(t, timeout)
 	client.CheckRedirect = t.checkRedirect
 	return u, client, nil
