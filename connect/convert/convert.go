@@ -39,6 +39,8 @@ type Options struct {
 	Key    bool         // the converter is for record keys
 	Header bool         // the converter is for record headers
 	HTTP   *http.Client // used to reach the Schema Registry
+	// Registry reaches the worker's own registry, as the worker. It is nil if there is none.
+	Registry *http.Client
 }
 
 var ignoreUnknownKey = sdk.Key{Name: "ignore.unknown.fields", Type: sdk.Bool, Default: "false",

@@ -25,7 +25,8 @@ func registryKeys() []sdk.Key {
 		return err
 	}
 	return []sdk.Key{
-		{Name: "schema.registry.url", Need: true, Doc: "The URL of the Schema Registry, in the form http://host:port."},
+		{Name: "schema.registry.url", Need: true, Doc: "The URL of the Schema Registry, in the form " +
+			"http://host:port. It is optional if the worker's node runs a registry."},
 		{Name: "basic.auth.user.info", Also: []string{"schema.registry.basic.auth.user.info"}, Type: sdk.Password, Doc: "The credentials for the Schema Registry, in the form user:password."},
 		{Name: "basic.auth.credentials.source", Default: "URL", OneOf: []string{"URL", "USER_INFO"}, Doc: "The source of the basic authentication credentials: the URL or basic.auth.user.info."},
 		{Name: "bearer.auth.token", Type: sdk.Password, Doc: "The bearer token for the Schema Registry."},
@@ -96,7 +97,9 @@ func openRegistry(newFormat func(*sdk.Config) format) func(*sdk.Config, Options)
 		if c.Lower("basic.auth.credentials.source") == "user_info" || c.Given("basic.auth.user.info") {
 			config.User, config.Password, _ = strings.Cut(c.Text("basic.auth.user.info"), ":")
 		}
-		if c.Text("proxy.host") != "" {
+		if config.URL == ownRegistryURL {
+			config.HTTP = o.Registry
+		} else if c.Text("proxy.host") != "" {
 			proxy, err := url.Parse("http://" + net.JoinHostPort(c.Text("proxy.host"), fmt.Sprint(c.Number("proxy.port"))))
 			if err != nil || proxy.Path != "" || proxy.User != nil {
 				return nil, errors.New("proxy.host must be a host name or an IP address, and requires proxy.port")

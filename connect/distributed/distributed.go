@@ -191,16 +191,21 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 		Store: state, Configs: configLog, Statuses: statusLog, Client: client, Clock: h.Clock, Logger: logger, Life: h.Life,
 	}
 	user, _ := h.Login()
+	converters, registry := Converters(set), ownRegistry(h)
+	if registry != nil {
+		converters[worker.OwnRegistry] = "true"
+	}
 	herd.Worker = worker.New(worker.Config{
-		User: user, Connectors: connectors, Converters: Converters(set), Group: set.Text("group.id"), FlushInterval: set.Millis("offset.flush.interval.ms"),
-		StopTime: set.Millis("task.shutdown.graceful.timeout.ms"), ExactlyOnce: strings.EqualFold(set.Text("exactly.once.source.support"), "enabled"),
+		User: user, Connectors: connectors, Converters: converters, Group: set.Text("group.id"),
+		FlushInterval: set.Millis("offset.flush.interval.ms"),
+		StopTime:      set.Millis("task.shutdown.graceful.timeout.ms"), ExactlyOnce: strings.EqualFold(set.Text("exactly.once.source.support"), "enabled"),
 		ConfigTopic: configLog.Topic,
 	}, worker.Edges{
 		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger,
 		HTTP:    httpclient.WithoutProxy(h.HTTP()), // converters call the registry directly, like the other services
 		Secrets: Secrets(h, h.Shared()), UsedTopics: state.Topics,
 		Offsets: offsets, OffsetLog: offsetLog, Report: herd.Report, Topic: herd.Topic, Moved: recordCounter(h),
-		Configs: state.Configs, Memory: h.Memory, Decompressor: h.Decompressor,
+		Configs: state.Configs, Memory: h.Memory, Decompressor: h.Decompressor, Registry: registry,
 	})
 	reading, stop := context.WithCancel(h.Life) // keep reading statuses and offsets until the last task has stopped
 	var all, herding sync.WaitGroup

@@ -240,6 +240,9 @@ func converterOf(name string) string {
 	return ""
 }
 
+// OwnRegistry is an entry of Config.Converters, which is set if the worker has Edges.Registry.
+const OwnRegistry = "moldau.own.registry"
+
 // converterConfig returns the class and properties of a converter. It uses the connector's
 // converter if one is configured, and the worker's otherwise.
 func (p *Plan) converterConfig(which string) (class string, values map[string]string) {
@@ -266,6 +269,9 @@ func (p *Plan) converterConfig(which string) (class string, values map[string]st
 				values[rest] = value
 			}
 		}
+	}
+	if kind, err := convert.Find(from[which]); err == nil && p.defaults[OwnRegistry] != "" {
+		kind.UseOwnRegistry(values)
 	}
 	return from[which], values
 }

@@ -45,7 +45,7 @@ func (r *run) newTask(plan *Plan) (t *task, err error) {
 	t.observer = &observer{task: t, gauges: map[sdk.Gauge]float64{}, problems: map[string]string{}}
 	t.chain, _ = transform.Compile(plan.raw) // already validated with the plan
 	t.registeredKeys = slices.Contains([]string{"avro", "jsonschema", "protobuf"}, plan.keyConverter())
-	o := convert.Options{HTTP: r.HTTP}
+	o := convert.Options{HTTP: r.HTTP, Registry: r.Registry}
 	if t.key, err = plan.converter("key.converter", o); err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
@@ -106,13 +104,13 @@ func (p *Plan) groupOf(topic string) (topicGroup, error) {
 func (s *sender) createTopic(ctx context.Context, topic string, g topicGroup) error {
 	admin := kadm.NewClient(s.client)
 	known, err := admin.ListTopics(ctx, topic)
-	if err != nil {
+	switch {
+	case isDenied(err):
+		return sdk.Retriable(s.account.explainDenied(err, acl.Write, topic))
+	case err != nil:
 		return sdk.Retriable(fmt.Errorf("describe topic %s: %w", topic, err))
-	}
-	if t := known[topic]; t.Err == nil {
+	case known[topic].Err == nil:
 		return nil
-	} else if errors.Is(t.Err, kerr.TopicAuthorizationFailed) {
-		return s.account.explainDenied(t.Err, acl.Write, topic)
 	}
 	if g.replicas > 0 {
 		if brokers, err := admin.ListBrokers(ctx); err == nil {

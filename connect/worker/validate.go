@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/connect/convert"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/base/timeout"
 )
@@ -109,6 +110,9 @@ func (w *Worker) Validate(ctx context.Context, given map[string]string) *Validat
 			v.Problems = w.topicProblems(asked, plan)
 			cancel()
 		}
+		if len(v.Problems) == 0 {
+			v.Problems = w.loginProblems(ctx, plan)
+		}
 		if len(v.Problems) == 0 && plan.Connector.Warn != nil {
 			asked, cancel := timeout.Context(ctx, w.Clock, checkTime)
 			v.Warnings = plan.Connector.Warn(asked, plan.Own)
@@ -124,6 +128,29 @@ func (w *Worker) Validate(ctx context.Context, given map[string]string) *Validat
 	}
 	v.fill(keys, given)
 	return v
+}
+
+// loginCheckTime is short, because a registry that does not respond is not a problem of the configuration.
+const loginCheckTime = 2 * time.Second
+
+// loginProblems returns the converters that lack the credentials for their registry.
+func (w *Worker) loginProblems(ctx context.Context, plan *Plan) (wrong []sdk.Problem) {
+	ctx, cancel := timeout.Context(ctx, w.Clock, loginCheckTime)
+	defer cancel()
+	for _, which := range []string{"key.converter", "value.converter"} {
+		class, values := plan.converterConfig(which)
+		kind, err := convert.Find(class)
+		if err != nil {
+			continue // the plan has reported it
+		}
+		for _, problem := range kind.LoginProblems(ctx, values, w.HTTP) {
+			if w.Registry != nil {
+				problem.Text += ", or remove " + which + ".schema.registry.url to use this cluster's registry"
+			}
+			wrong = append(wrong, sdk.Problem{Key: which + "." + problem.Key, Text: problem.Text})
+		}
+	}
+	return wrong
 }
 
 // LogWarnings logs the warnings about the configuration of a connector.

@@ -59,6 +59,8 @@ type Edges struct {
 	Logger      *slog.Logger
 	Secrets     *Secrets
 	Offsets     *Offsets
+	// Registry serves the converters that name no registry. It may be nil.
+	Registry *http.Client
 	// Memory and Decompressor limit the records that a task fetches without its consumer.
 	Memory       *budget.Budget
 	Decompressor *fetchlimit.Decompressor

@@ -17,7 +17,7 @@ func connectChecks() []check {
 		{
 			id: "task-failed", severity: Broken, alerts: "MoldauConnectTaskFailed", page: "connectors", manual: "handle-connector-errors.md",
 			when:   "A task has failed, or is restarting after a failure.",
-			remedy: "Fix the cause, and restart the connector.",
+			remedy: "Fix the cause that 'moldau connector status' shows, and restart the connector.",
 			metric: "moldau_connect_task_status",
 			each:   where("status", []string{"failed", "restarting"}, onConnector("restart", "A task of connector %s has failed and delivers no records.")),
 		},

@@ -25,7 +25,10 @@ const CONVERTERS = ['key.converter', 'value.converter'];
 /** CONVERTER_OPTIONS lists the properties of converters that the form shows for the kinds that need them. */
 const CONVERTER_OPTIONS = [
   { suffix: '.schemas.enable', kinds: ['', 'json'], type: 'BOOLEAN', documentation: 'Select false for plain JSON, which has no “schema” and “payload” fields.' },
-  { suffix: '.schema.registry.url', kinds: ['avro', 'protobuf', 'jsonschema'], type: 'STRING', documentation: 'The address at which the worker reaches the registry, as in http://host:8081.' },
+  {
+    suffix: '.schema.registry.url', kinds: ['avro', 'protobuf', 'jsonschema'], type: 'STRING',
+    documentation: 'Leave it empty for the registry of the worker’s node. Otherwise enter http://host:8081.',
+  },
 ];
 
 const SECRET_WORD = '(password|passwd|passphrase|secret|token|credentials?|jaas\\.config|user\\.info|(api|access|private|secret)[-_.]?key)';
