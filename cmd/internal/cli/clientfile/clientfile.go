@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf16"
 )
 
 // Client describes a connection. User and Password must not contain quotes or backslashes.
@@ -53,7 +55,19 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
 		text = fmt.Appendf(text, "\n# Confluent's serializers use the same password for Schema Registry.\nschema.registry.url=%s\nbasic.auth.credentials.source=SASL_INHERIT\n", c.Registries)
 		truststore("schema.registry.")
 	}
-	return text
+	return EscapeForJava(string(text))
+}
+
+// EscapeForJava replaces the characters beyond ASCII, because Java reads a properties file as ISO 8859-1.
+func EscapeForJava(text string) (escaped []byte) {
+	for _, unit := range utf16.Encode([]rune(text)) {
+		if unit > unicode.MaxASCII {
+			escaped = fmt.Appendf(escaped, `\u%04x`, unit)
+		} else {
+			escaped = append(escaped, byte(unit))
+		}
+	}
+	return escaped
 }
 
 // Librdkafka returns the file for kcat and for the other clients that are based on librdkafka.

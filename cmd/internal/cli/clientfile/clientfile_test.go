@@ -24,3 +24,10 @@ func TestInlineCertificatesReadBack(t *testing.T) {
 		}
 	}
 }
+
+func TestJavaFileIsASCII(t *testing.T) {
+	file := Client{TLS: true, Truststore: "/home/jürgen/😀/ca.pem", TruststoreType: "PEM"}.Java()
+	if !bytes.Contains(file, []byte(`=/home/j\u00fcrgen/\ud83d\ude00/ca.pem`+"\n")) {
+		t.Errorf("Java would not find the truststore of:\n%s", file)
+	}
+}

@@ -53,9 +53,9 @@ func (o *options) scopeOf(l *layout, previous secure.Scope) (secure.Scope, error
 		scope = previous
 	}
 	if scope.IsZero() {
-		scope = cert.ScopeOf(names(l.Hosts))
+		scope = cert.ScopeOf(l.certifiedNames(l.Hosts...))
 	}
-	err = cert.CheckScope(scope, names(l.Hosts))
+	err = cert.CheckScope(scope, l.certifiedNames(l.Hosts...))
 	if err != nil {
 		return scope, clikit.Usagef("%v: add it to --domains or --networks", err)
 	}
@@ -111,12 +111,13 @@ func certificates(text []byte) (all []*x509.Certificate) {
 
 // issue returns the key and the certificate of a host. It verifies the certificate as the other nodes
 // will, because a CA can be restricted to other names, or can be the wrong one.
-func (i *issuer) issue(name string, validity time.Duration) (keystore []byte, expires time.Time, err error) {
+func (i *issuer) issue(all []string, validity time.Duration) (keystore []byte, expires time.Time, err error) {
+	name := all[0]
 	subject := name
 	if net.ParseIP(name) != nil && !i.authority.Scope().IsZero() {
 		subject = "host " + name // OpenSSL would take the address for a DNS name, which the CA does not permit
 	}
-	keystore, err = i.authority.Issue(rand.Reader, subject, []string{name}, time.Now(), validity)
+	keystore, err = i.authority.Issue(rand.Reader, subject, all, time.Now(), validity)
 	if err != nil {
 		return nil, expires, err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,6 +27,11 @@ type options struct {
 	hosts, controllers           []string
 	addHosts, removeHosts        []string
 	racks, with                  []string
+	replaceHosts, ports          []string
+	extraNames, removeNames      []string
+	set, unset                   []string
+	data                         string
+	restore                      restoreFlags
 	store, replicationPath       string
 	caCert, caKey, caKeyPassword string
 	days                         int
@@ -51,13 +57,18 @@ The new CA can certify only the hosts within --domains and --networks. By defaul
 domains of the hosts and the /16 networks of private addresses. A name without a domain, such as
 kafka1, permits the same name with the numbers up to 99.
 
-A second run changes only what its flags ask for. It never replaces a file that you have edited,
-but writes the new version beside it, with the suffix .new.`,
+A second run changes what its flags ask for, and updates the files of an earlier version. It
+keeps your edits. If it cannot merge a file, it writes the new version with the suffix .new.
+The script restart.sh in --dir installs the files, and restarts or upgrades one node at a time.`,
 		Example: `  moldau cluster init --hosts kafka1,kafka2,kafka3
   moldau cluster init --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --name trial --dir trial
   moldau cluster init --hosts a,b,c --racks a=east,b=west,c=north --store s3://backups/prod --ca-cert ca.crt --ca-key ca.key
   moldau cluster init --add-hosts kafka4
   moldau cluster init --remove-hosts kafka4
+  moldau cluster init --replace-hosts kafka1=kafka5
+  moldau cluster init --set auto.create.topics.enable=false
+  moldau cluster init --restore s3://backups/prod --store s3://backups/prod-2
+  moldau cluster init --dir drill --name drill --hosts drill1 --restore s3://backups/prod --drill
   moldau cluster init --renew-certificates`,
 	}
 	f := c.Flags()
@@ -77,6 +88,18 @@ but writes the new version beside it, with the suffix .new.`,
 	f.StringArrayVar(&o.removeHosts, "remove-hosts", nil, "`list` of decommissioned brokers to remove from the files")
 	f.BoolVar(&o.renew, "renew-certificates", false, "replace the key and the certificate of each host")
 	f.BoolVar(&o.repair, "repair", false, "write missing files and the context again, and update the paths after --dir has moved")
+	f.StringArrayVar(&o.replaceHosts, "replace-hosts", nil,
+		"`list` of lost hosts that get a new machine, as HOST or HOST=NEW; the node IDs stay")
+	f.StringArrayVar(&o.set, "set", nil,
+		"property of all nodes as `NAME=VALUE`, or of a service as SERVICE:NAME=VALUE (repeatable)")
+	f.StringArrayVar(&o.unset, "unset", nil, "`list` of the properties of --set to remove")
+	f.StringArrayVar(&o.extraNames, "extra-names", nil,
+		"`list` of further names or IP addresses in the certificates, as NAME for all hosts or HOST=NAME")
+	f.StringArrayVar(&o.removeNames, "remove-names", nil, "`list` of the elements of --extra-names to remove")
+	f.StringVar(&o.data, "data", "", "`directory` for the data on each host (default "+stateDefault+")")
+	f.StringArrayVar(&o.ports, "ports", nil,
+		"`list` of ports as NAME=PORT, for kafka, controller, http, postgres or a service")
+	o.restore.add(c)
 	o.scope.Add(c)
 	o.dryRun, o.given = clikit.DryRunFlag(c), f.Changed
 	c.RunE = func(*cobra.Command, []string) error {
@@ -104,12 +127,16 @@ func (o *options) splitLists() (err error) {
 			return err
 		}
 	}
-	o.racks, o.with = clikit.SplitNames(o.racks), clikit.SplitNames(o.with)
+	others := []*[]string{&o.racks, &o.with, &o.replaceHosts, &o.ports, &o.extraNames, &o.removeNames, &o.unset}
+	for _, list := range others {
+		*list = clikit.SplitNames(*list)
+	}
 	return nil
 }
 
-// describe returns the layout that the flags ask for. old is nil for a new cluster.
-func (o *options) describe(old *layout) (l *layout, err error) {
+// describe returns the layout that the flags ask for. It also notes the replaced hosts and the restore in the plan.
+func (o *options) describe(p *plan) (l *layout, err error) {
+	old := p.old
 	switch {
 	case o.checkDays() != nil:
 		return nil, o.checkDays()
@@ -120,7 +147,7 @@ func (o *options) describe(old *layout) (l *layout, err error) {
 	case old == nil:
 		l, err = o.newLayout()
 	default:
-		l, err = o.changedLayout(old)
+		l, err = o.changedLayout(p)
 	}
 	if err != nil {
 		return nil, err
@@ -134,6 +161,9 @@ func (o *options) describe(old *layout) (l *layout, err error) {
 		if l.Services, err = o.selectServices(); err != nil {
 			return nil, err
 		}
+	}
+	if err := o.describeSettings(p, l); err != nil {
+		return nil, err
 	}
 	if o.store != "" {
 		if err := checkStore(o.store); err != nil {
@@ -149,6 +179,20 @@ func (o *options) describe(old *layout) (l *layout, err error) {
 		err = errors.Join(err, keyErr)
 	}
 	return l, errors.Join(err, l.check())
+}
+
+func (o *options) describeSettings(p *plan, l *layout) (err error) {
+	isNew := p.old == nil
+	if o.data != "" {
+		data := path.Clean(o.data)
+		if !isNew && data != cmp.Or(l.Data, stateDefault) && o.restore.url == "" {
+			return errors.New("--data cannot change without --restore, because the nodes would start without their records")
+		}
+		l.Data = data
+	}
+	p.restore, err = o.restore.describe(l, isNew, o.store)
+	return errors.Join(err, l.setPorts(o.ports, p.defaultPorts, isNew || p.restore != nil),
+		l.setNames(o.extraNames, o.removeNames), l.setProperties(o.set, o.unset))
 }
 
 const ownScopeMessage = "--domains and --networks apply only to a generated CA, not to your own"
@@ -169,7 +213,7 @@ func checkStore(url string) error {
 
 func (o *options) newLayout() (*layout, error) {
 	switch {
-	case len(o.addHosts)+len(o.removeHosts) > 0 || o.renew || o.repair:
+	case len(o.addHosts)+len(o.removeHosts)+len(o.replaceHosts) > 0 || o.renew || o.repair:
 		return nil, fmt.Errorf("%s contains no cluster: name the cluster's directory with --dir", o.dir)
 	case len(o.hosts) == 0:
 		return nil, errors.New("a new cluster needs --hosts")
@@ -189,7 +233,8 @@ func (o *options) newLayout() (*layout, error) {
 	return l, nil
 }
 
-func (o *options) changedLayout(old *layout) (*layout, error) {
+func (o *options) changedLayout(p *plan) (_ *layout, err error) {
+	old := p.old
 	differs := func(given []string, hosts []host) bool {
 		return !slices.Equal(slices.Sorted(slices.Values(given)), slices.Sorted(slices.Values(names(hosts))))
 	}
@@ -209,6 +254,9 @@ func (o *options) changedLayout(old *layout) (*layout, error) {
 	}
 	l := *old
 	l.Hosts = slices.Clone(old.Hosts)
+	if p.replaced, err = l.replace(o.replaceHosts); err != nil {
+		return nil, err
+	}
 	l.add(o.addHosts, host{Role: brokerOnly, Added: true})
 	for _, name := range o.removeHosts {
 		if err := l.remove(name); err != nil {

@@ -244,7 +244,9 @@ func TestLaterRuns(t *testing.T) {
 	const edited = "cluster/hosts/a/server.properties"
 	w.write(edited, w.files()[edited].text+"num.partitions=3\n")
 	outside := slices.DeleteFunc(w.run("make the same changes for d", "--add-hosts=d"), func(name string) bool { return strings.HasPrefix(name, "cluster/hosts/d/") })
-	if want := []string{"cluster/cluster.json", "cluster/prometheus/prometheus.yml"}; !slices.Equal(outside, want) || w.node("d").NodeID != 4 {
+	want := []string{"cluster/cluster.json", "cluster/generated.json", "cluster/prometheus/prometheus.yml",
+		"cluster/restart.sh", "contexts.json"}
+	if !slices.Equal(outside, want) || w.node("d").NodeID != 4 {
 		t.Errorf("a new host has changed %v, want %v", outside, want)
 	}
 	w.changesNothing("nothing to change", "--hosts=a,b,c")
@@ -253,10 +255,9 @@ func TestLaterRuns(t *testing.T) {
 	if len(renewed) != 4 || slices.ContainsFunc(renewed, func(name string) bool { return filepath.Base(name) != keystoreFile }) {
 		t.Errorf("a renewal has changed %v", renewed)
 	}
-	changed := w.run("merge the two", "--store=s3://bucket/prefix")
-	if slices.Contains(changed, edited) || !slices.Contains(changed, edited+newSuffix) || !slices.Contains(changed, "cluster/hosts/b/server.properties") {
-		t.Errorf("a store has changed %v", changed)
-	}
+	w.run("sh cluster/restart.sh", "--store=s3://bucket/prefix")
+	w.has(edited, "num.partitions=3\n", "moldau.store.url=s3://bucket/prefix\n")
+	w.has("contexts.json", `"https://a:8081,https://b:8081,https://c:8081,https://d:8081"`)
 
 	w.must(os.Rename("cluster/ca-key.pem", "offline.pem"))
 	w.changesNothing("nothing to change")

@@ -36,6 +36,18 @@ type layout struct {
 	CAKey  string `json:"caKey,omitempty"`
 	// Fingerprint is empty until the first rotation replaces the secret from which it is derived.
 	Fingerprint string `json:"fingerprint,omitempty"`
+	// Data is the hosts' data directory. It is empty for the default.
+	Data string `json:"data,omitempty"`
+	// Ports holds the ports that differ from the defaults.
+	Ports map[string]int `json:"ports,omitempty"`
+	// ExtraNames are in the certificates of all hosts.
+	ExtraNames []string `json:"extraNames,omitempty"`
+	// Properties holds the values of --set, by NAME or SERVICE:NAME.
+	Properties map[string]string `json:"properties,omitempty"`
+	// Origin is the store of another cluster, if this directory was created to restore that cluster's backup.
+	Origin string `json:"origin,omitempty"`
+	// Drill makes each restore of this directory a drill.
+	Drill bool `json:"drill,omitempty"`
 }
 
 // role is a value of process.roles.
@@ -53,6 +65,10 @@ type host struct {
 	Role  role   `json:"roles"`
 	Rack  string `json:"rack,omitempty"`
 	Added bool   `json:"added,omitempty"` // by --add-hosts
+	// Joins marks a controller that has replaced a lost one. It gets no list of voters, so that it can never form a
+	// second cluster with other empty controllers.
+	Joins      bool     `json:"joins,omitempty"`
+	ExtraNames []string `json:"extraNames,omitempty"`
 }
 
 func (h host) isBroker() bool { return h.Role != controllerOnly }
@@ -62,6 +78,15 @@ func (h host) isVoter() bool  { return h.Role != brokerOnly }
 func address(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 func (l *layout) has(h host) bool { return slices.Contains(names(l.Hosts), h.Name) }
+
+func (l *layout) withID(id int) (h host, exists bool) {
+	for _, h := range l.Hosts {
+		if h.ID == id {
+			return h, true
+		}
+	}
+	return host{}, false
+}
 
 // without returns the hosts that the other layout does not have.
 func (l *layout) without(other *layout) []host {
@@ -106,7 +131,7 @@ func (l *layout) remove(name string) error {
 	}
 	removed := l.Hosts[i]
 	if removed.isVoter() {
-		return fmt.Errorf("cannot remove %s, because it is a controller: to replace its machine, install its directory on a new host with the same name", name)
+		return fmt.Errorf("cannot remove %s, because it is a controller: replace it with --replace-hosts %[1]s=NEW", name)
 	}
 	l.Hosts, l.RemovedID = slices.Delete(l.Hosts, i, i+1), max(l.RemovedID, removed.ID)
 	if !removed.Added {
@@ -193,7 +218,7 @@ func (l *layout) check() error {
 	case l.isTrial() && strings.ContainsAny(l.Directory, `,:${}\`):
 		return fmt.Errorf("the directory of a trial, %q, must not contain any of , : $ { } \\: choose another --dir", l.Directory)
 	}
-	return l.checkReplicationPath()
+	return errors.Join(l.checkData(), l.checkReplicationPath())
 }
 
 // checkReplicationPath rejects a default with which the cluster could create no topic.

@@ -20,14 +20,13 @@ import (
 // nodes connects to the running nodes. It signs in as the nodes' user, because the administrator's password can
 // differ from the generated one.
 type nodes struct {
-	*layout
+	renderer
 	*rotation
-	trusted string
 	timeout time.Duration
 }
 
 func (n nodes) connector(user, mechanism, password string) (*admin.Connector, error) {
-	seeds := strings.Split(renderer{layout: n.layout}.brokers(), ",")
+	seeds := strings.Split(n.brokers(), ",")
 	return admin.NewConnector(admin.Config{Seeds: seeds, Timeout: n.timeout, Properties: map[string]string{
 		"security.protocol": "SASL_SSL", "ssl.truststore.type": "PEM", "ssl.truststore.certificates": n.trusted,
 		"sasl.mechanism": mechanism, "sasl.jaas.config": admin.JAASConfig(user, password),
@@ -62,9 +61,9 @@ func (n nodes) reports(ctx context.Context) []hostReport {
 }
 
 func (n nodes) inspect(ctx context.Context, r *hostReport) error {
-	listener := address(r.Name, controllerPort)
+	listener := n.address(r.host, controllerPort)
 	if r.isBroker() {
-		listener = address(r.Name, clientPort)
+		listener = n.address(r.host, clientPort)
 	}
 	presented, err := n.certificate(ctx, listener)
 	if err != nil {

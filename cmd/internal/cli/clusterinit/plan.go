@@ -5,17 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/moldau/moldau/cmd/internal/cli/cert"
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/secure"
 )
-
-// newSuffix ends the name of the new version of a file that the user has edited.
-const newSuffix = ".new"
 
 // plan holds the changes of one run.
 type plan struct {
@@ -31,35 +28,49 @@ type plan struct {
 	warnings []string
 	// scope is that of a new CA.
 	scope secure.Scope
+	// replaced has the hosts of --replace-hosts, by their new names.
+	replaced []string
+	// restore has the flags with which the nodes restore a backup, or is nil.
+	restore []string
+	// isReleased is set if version 0.5.0 has written the directory, and isRotating during a rotation of its secrets.
+	isReleased, isRotating bool
 }
 
 // plan checks all input, and returns the changes. It writes nothing.
 func (o *options) plan(a *clikit.App) (p *plan, err error) {
-	p = &plan{dir: directory(o.dir), writes: tree{}, renderer: renderer{ports: map[string]int{}}}
-	for _, def := range o.services {
-		p.ports[def.Name] = def.Port
-	}
+	p = &plan{dir: directory(o.dir), writes: tree{}, renderer: renderer{defaultPorts: defaultPorts(o.services)}}
 	if p.old, err = p.dir.layout(); err != nil {
 		return nil, err
 	}
-	if p.layout, err = o.describe(p.old); err != nil {
+	if p.layout, err = o.describe(p); err != nil {
 		return nil, clikit.Usagef("%v", err)
 	}
 	for _, name := range p.Services {
-		if p.ports[name] == 0 {
+		if p.defaultPorts[name] == 0 {
 			return nil, fmt.Errorf("%s: unknown service %q", p.dir.path(layoutFile), name)
 		}
 	}
+	if err := p.checkProperties(o.set, o.services); err != nil {
+		return nil, clikit.Usagef("invalid value for --set: %v", err)
+	}
+	r, err := p.dir.rotation()
+	if err != nil {
+		return nil, err
+	}
+	p.isRotating = r.Stage != idle
 	if p.old == nil {
 		err = p.planNew(o)
 	} else {
 		err = p.planChange(o)
-		if err == nil {
-			err = p.checkNoRotation()
-		}
 	}
-	if err == nil && (p.old == nil || o.repair || !slices.Equal(p.old.Services, p.Services) || !slices.Equal(names(p.old.seeds()), names(p.seeds()))) {
-		err = p.planContext(a)
+	if err == nil && p.restore != nil {
+		err = p.planRestore()
+	}
+	if err == nil {
+		err = p.checkNoRotation(r.Stage)
+	}
+	if err == nil {
+		err = p.planContext(a, p.old == nil || o.repair)
 	}
 	return p, err
 }
@@ -83,6 +94,7 @@ func (p *plan) planNew(o *options) (err error) {
 	if p.writes, err = p.files(); err != nil {
 		return err
 	}
+	p.writes[recordFile] = recordOf(p.writes).file()
 	p.writes[layoutFile], p.writes[secretsFile], p.writes[trustFile] = p.layout.file(), p.secrets.file(), file{p.trusted, public}
 	p.writes[".gitignore"] = file{gitIgnoreFile, public}
 	if key != nil {
@@ -105,7 +117,7 @@ func (p *plan) planChange(o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := p.checkHostChanges(); err != nil {
+	if err := errors.Join(p.checkReplacement(), p.checkHostChanges()); err != nil {
 		return err
 	}
 	missing, err := p.mergeFiles(o.repair)
@@ -121,7 +133,9 @@ func (p *plan) planChange(o *options) (err error) {
 		if !exists && p.old.has(h) {
 			missing = append(missing, hostPath(h, keystoreFile))
 		}
-		if !exists || o.renew {
+		was, _ := p.old.withID(h.ID)
+		hasOtherNames := !slices.Equal(p.certifiedNames(h), p.old.certifiedNames(was))
+		if !exists || o.renew || hasOtherNames {
 			uncertified = append(uncertified, h)
 		}
 	}
@@ -138,12 +152,12 @@ func (p *plan) planChange(o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	err = cert.CheckScope(ca.authority.Scope(), names(uncertified))
+	err = cert.CheckScope(ca.authority.Scope(), p.certifiedNames(uncertified...))
 	if err != nil && p.CAKey == "" {
 		return fmt.Errorf("%w: use a name within them, or %s", err, replaceCAAdvice)
 	}
 	ca.trusted = []byte(p.trusted) // the running nodes trust no other CA
-	if _, _, err := ca.issue(p.Hosts[0].Name, day); err != nil {
+	if _, _, err := ca.issue(names(p.Hosts[:1]), day); err != nil {
 		return err
 	}
 	return p.issue(ca, uncertified, o.days)
@@ -169,20 +183,18 @@ func (p *plan) checkScopeFlags(o *options) error {
 
 // checkNoRotation rejects a change of a host's files during a rotation, because it would use the wrong secrets.
 // A host that has failed can still be removed.
-func (p *plan) checkNoRotation() error {
-	r, err := p.dir.rotation()
-	ofHost := func(name string) bool { return strings.HasPrefix(name, "hosts/") }
-	if err == nil && r.Stage != idle && slices.ContainsFunc(clikit.SortedKeys(p.writes), ofHost) {
-		err = fmt.Errorf("a rotation is in progress: '%s' shows how to complete it", r.Stage.step().command())
+func (p *plan) checkNoRotation(s stage) error {
+	if s != idle && slices.ContainsFunc(clikit.SortedKeys(p.writes), isOfHost) {
+		return fmt.Errorf("a rotation is in progress: '%s' shows how to complete it", s.step().command())
 	}
-	return err
+	return nil
 }
 
 // checkHostChanges rejects a new host whose directory is left from another node, because its files have
 // that node's ID. The directory of an interrupted run of the same command is valid.
 func (p *plan) checkHostChanges() error {
 	for _, h := range p.without(p.old) {
-		text, exists, err := p.dir.read(hostPath(h, "server.properties"))
+		text, exists, err := p.dir.read(hostPath(h, serverFile))
 		if err != nil {
 			return err
 		}
@@ -194,57 +206,6 @@ func (p *plan) checkHostChanges() error {
 		p.warn("%d brokers remain, but new topics have %d replicas by default: add a host, or change default.replication.factor", brokers, p.Replicas)
 	}
 	return nil
-}
-
-// mergeFiles plans the files that the new layout changes, and those that are missing. It returns the
-// missing files of the old layout.
-func (p *plan) mergeFiles(repair bool) (missing []string, err error) {
-	previous := p.renderer
-	previous.layout = p.old
-	before, err := previous.files()
-	if err != nil {
-		return nil, err
-	}
-	after, err := p.files()
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range clikit.SortedKeys(after) {
-		was, known := before[name]
-		text, exists, err := p.dir.read(name)
-		switch {
-		case err != nil:
-			return nil, err
-		case !exists && !repair && isDashboardOrRule(name):
-		case !exists:
-			p.writes[name] = after[name]
-			if known {
-				missing = append(missing, name)
-			}
-		case text == after[name].text:
-		case after[name] == was:
-			p.noteEdit(name)
-		case text == was.text:
-			p.writes[name] = after[name]
-		default:
-			p.writes[name+newSuffix] = after[name]
-			p.warn("%s has been edited, so its new version is %[1]s%s: merge the two", p.dir.path(name), newSuffix)
-		}
-	}
-	return missing, nil
-}
-
-// isDashboardOrRule reports whether a file is one that moldau monitoring export also writes. A later
-// version can have more of them, so their absence is not an error.
-func isDashboardOrRule(name string) bool {
-	return strings.HasPrefix(name, "grafana/") || strings.HasPrefix(name, "prometheus/alerts")
-}
-
-// noteEdit warns that new hosts do not have the user's edits of the first broker's file.
-func (p *plan) noteEdit(name string) {
-	if added := p.without(p.old); len(added) > 0 && name == hostPath(p.seeds()[0], path.Base(name)) {
-		p.warn("%s has been edited: make the same changes for %s", p.dir.path(name), strings.Join(names(added), ", "))
-	}
 }
 
 func (p *plan) warn(format string, args ...any) {
@@ -267,7 +228,7 @@ func (p *plan) readIssuer(o *options) (ca *issuer, err error) {
 func (p *plan) issue(ca *issuer, hosts []host, days int) error {
 	validity := time.Duration(days) * day
 	for _, h := range hosts {
-		keystore, expires, err := ca.issue(h.Name, validity)
+		keystore, expires, err := ca.issue(p.certifiedNames(h), validity)
 		if err != nil {
 			return err
 		}
@@ -279,15 +240,23 @@ func (p *plan) issue(ca *issuer, hosts []host, days int) error {
 	return nil
 }
 
-// planContext adds or updates the administrator's context. It keeps a context of another cluster.
-func (p *plan) planContext(a *clikit.App) (err error) {
+// planContext adds or updates the administrator's context. It keeps a context of another cluster. Unless
+// isRequired is set, it changes only an existing context, and only if the hosts or this version ask for that.
+func (p *plan) planContext(a *clikit.App, isRequired bool) (err error) {
+	wanted, previous := p.context(), p.renderer
+	previous.layout = p.old
+	if !isRequired && !p.isReleased && reflect.DeepEqual(previous.context(), wanted) {
+		return nil
+	}
 	if p.contexts, err = a.ReadContexts(); err != nil {
 		return err
 	}
-	wanted := p.context()
 	existing, exists := p.contexts.Contexts[p.Name]
 	ours := existing.CommandConfig == wanted.CommandConfig || p.old != nil && existing.CommandConfig == path.Join(p.old.Directory, adminFile)
 	switch {
+	case !exists && !isRequired:
+		p.contexts = nil
+		return nil
 	case p.contexts.Path == "":
 		return fmt.Errorf("cannot save the context %s without a home directory: set HOME or MOLDAU_CONTEXTS_FILE", p.Name)
 	case exists && !ours && p.old == nil:

@@ -2,6 +2,7 @@ package clusterinit
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -34,7 +35,7 @@ func (p *plan) print(a *clikit.App, dryRun bool) error {
 	}
 	return a.Print(r, nil, func() error {
 		switch {
-		case len(r.Files) == 0 && p.contexts == nil:
+		case len(r.Files)+len(p.replaced)+len(p.restore) == 0 && p.contexts == nil:
 			a.Printlnf("nothing to change in %s", p.dir)
 		case dryRun:
 			for _, name := range r.Files {
@@ -58,7 +59,7 @@ func (p *plan) printChanges(a *clikit.App, files []string) {
 		if !p.scope.IsZero() {
 			a.Printlnf("the CA can certify only hosts within %s", cert.Describe(p.scope))
 		}
-		if urls := p.urls("console"); len(urls) > 0 {
+		if urls := p.urls("console", p.seeds()); len(urls) > 0 {
 			a.Printlnf("the console will be at %s", urls[0])
 		}
 	} else {
@@ -66,7 +67,12 @@ func (p *plan) printChanges(a *clikit.App, files []string) {
 			a.Printlnf("wrote %s", p.dir.path(name))
 		}
 		for _, h := range p.old.without(p.layout) {
-			a.Printlnf("removed %s; when 'moldau broker decommission %d' has completed, delete %s", h.Name, h.ID, p.dir.path(hostPath(h, "")))
+			dir := p.dir.path(hostPath(h, ""))
+			if next, isReplaced := p.withID(h.ID); isReplaced {
+				a.Printlnf("%s replaces %s, which must never start again; delete %s", next.Name, h.Name, dir)
+			} else {
+				a.Printlnf("removed %s; when 'moldau broker decommission %d' has completed, delete %s", h.Name, h.ID, dir)
+			}
 			a.Printlnf("%s still has valid secrets; replace them with: %s", h.Name, stepStart.command())
 		}
 	}
@@ -84,31 +90,71 @@ func (p *plan) printChanges(a *clikit.App, files []string) {
 	}
 }
 
-// printSteps prints what the user must do with the directories of hosts.
-func (p *plan) printSteps(a *clikit.App, hosts []host) {
-	if p.isTrial() { // the nodes use their files in place
-		hosts = slices.DeleteFunc(hosts, func(h host) bool { return p.old != nil && p.old.has(h) })
-	}
-	if len(hosts) == 0 {
-		return
-	}
-	// Dedicated controllers start last. Otherwise the services of the first broker would run before there are enough brokers for their topics.
-	isController := func(h host) bool { return !h.isBroker() }
-	hosts = slices.Concat(slices.DeleteFunc(slices.Clone(hosts), isController), slices.DeleteFunc(hosts, host.isBroker))
-	if p.isTrial() {
-		a.Printlnf("\nStart each node in its own terminal:")
-		for _, h := range hosts {
-			a.Printlnf("  moldau start --config %s", clikit.ShellQuote(p.dir.path(hostPath(h, "server.properties"))))
-		}
-		return
-	}
-	if p.Store != "" && (p.old == nil || p.old.Store == "") {
+// printSteps prints what the user must do with the changed directories of hosts.
+func (p *plan) printSteps(a *clikit.App, changed []host) {
+	starting := p.where(func(h host) bool {
+		return p.old == nil || p.restore != nil || !p.old.has(h) || slices.Contains(p.replaced, h.Name)
+	})
+	running := slices.DeleteFunc(changed, func(h host) bool { return slices.Contains(names(starting), h.Name) })
+	isNewStore := p.old == nil || p.old.Store != p.Store
+	if !p.isTrial() && (p.restore != nil || (p.Store != "" && isNewStore)) {
 		a.Printlnf("\nIf the store needs credentials, put them into the file named environment of each host.")
 	}
+	switch {
+	case len(starting) == 0:
+	case p.isTrial():
+		a.Printlnf("\nStart each node in its own terminal:")
+		for _, h := range controllersLast(starting) {
+			a.Printlnf("  %s", p.startCommand(h))
+		}
+	case p.restore == nil:
+		p.printInstallation(a, starting)
+	}
+	if p.restore != nil {
+		p.printRestore(a)
+		return
+	}
+	p.printReplacement(a)
+	needsRestart := func(name string) bool {
+		ofRunning := slices.ContainsFunc(running, func(h host) bool { return path.Dir(name) == hostPath(h, "") })
+		return ofRunning && path.Base(name) != keystoreFile
+	}
+	switch restarts := slices.ContainsFunc(clikit.SortedKeys(p.writes), needsRestart); {
+	case p.isTrial() && restarts: // the nodes use their files in place
+		a.Printlnf("\nRestart these nodes one at a time: %s", strings.Join(names(running), ", "))
+	case p.isTrial():
+	case restarts || p.old == nil:
+		task := "Install the files, and restart one node at a time"
+		if p.old == nil {
+			task = "After a later change, this loop installs the files, and restarts one node at a time"
+		}
+		a.Printlnf("\n%s:\n  sh %s", task, clikit.ShellQuote(p.dir.path(restartFile)))
+		a.Printlnf("For an upgrade, add the command that upgrades the package, such as 'sudo apt-get install -y ./FILE'.")
+	case len(running) > 0:
+		p.printInstallation(a, running)
+	}
+	if _, hasTargets := p.writes["prometheus/prometheus.yml"]; hasTargets && p.old != nil {
+		a.Printlnf("\nCopy %s to Prometheus, and reload it.", p.dir.path("prometheus"))
+	}
+}
+
+func (p *plan) printInstallation(a *clikit.App, hosts []host) {
 	a.Printlnf("\nCopy each directory to its host, and run its install.sh there:")
-	for _, h := range hosts {
+	for _, h := range controllersLast(hosts) {
 		a.Printlnf("  %s", p.dir.installCommand(h))
 	}
+}
+
+// startCommand returns a shell command that starts a node of a trial.
+func (p *plan) startCommand(h host) string {
+	words := []string{"moldau", "start", "--config", p.dir.path(hostPath(h, serverFile))}
+	if p.restore != nil {
+		words = append(words, p.restoreFlagsOf(h)...)
+	}
+	for i, word := range words {
+		words[i] = clikit.ShellQuote(word)
+	}
+	return strings.Join(words, " ")
 }
 
 // installCommand returns a shell command that installs the directory of a host.

@@ -3,7 +3,6 @@ package clusterinit
 import (
 	"cmp"
 	"crypto/sha256"
-	_ "embed"
 	"fmt"
 	"io/fs"
 	"path"
@@ -20,7 +19,7 @@ import (
 )
 
 const (
-	clientPort, controllerPort, httpPort, postgresPort = 9092, 9093, 9644, 5433
+	stateDefault = "/var/lib/moldau"
 
 	adminUser = "admin"
 	nodeUser  = "moldau-node"
@@ -32,6 +31,7 @@ const (
 const (
 	layoutFile   = "cluster.json"
 	secretsFile  = "secrets.properties"
+	serverFile   = "server.properties"
 	trustFile    = "ca.pem"
 	caKeyFile    = "ca-key.pem"
 	keystoreFile = "node.pem"
@@ -48,9 +48,6 @@ const (
 	servicesKey = "services.secret"
 	metricsKey  = "metrics.token"
 )
-
-//go:embed install.sh
-var installScript string
 
 type file struct {
 	text string
@@ -86,13 +83,19 @@ type renderer struct {
 	*layout
 	secrets secrets
 	trusted string
-	ports   map[string]int // by service
+	// defaultPorts has the ports by their names in --ports.
+	defaultPorts map[string]int
 }
+
+// address returns the address of a host's port.
+func (r renderer) address(h host, port string) string { return address(h.Name, r.port(port)) }
+
+func (r renderer) port(name string) int { return cmp.Or(r.Ports[name], r.defaultPorts[name]) }
 
 func (r renderer) files() (tree, error) {
 	client := clientfile.Client{
 		Brokers: r.brokers(), User: adminUser, Password: r.secrets.admin, Mechanism: "SCRAM-SHA-512",
-		TLS: true, Truststore: path.Join(r.Directory, trustFile), TruststoreType: "PEM", Registries: strings.Join(r.urls("registry"), ","),
+		TLS: true, Truststore: path.Join(r.Directory, trustFile), TruststoreType: "PEM", Registries: strings.Join(r.urls("registry", r.seeds()), ","),
 	}
 	all := tree{
 		adminFile:                 {string(client.Java()), secret},
@@ -107,18 +110,21 @@ func (r renderer) files() (tree, error) {
 	for name, text := range monitoringFiles { //det:ok fills a map
 		all[name] = file{string(text), public}
 	}
-	unit, err := systemd.Unit{}.Render()
+	unit, err := systemd.Unit{Mount: r.Data}.Render()
 	if err != nil {
 		return nil, err
 	}
+	if !r.isTrial() {
+		all[restartFile] = r.script(restartScript, r.Hosts, ".")
+	}
 	for _, h := range r.Hosts {
 		add := func(name, text string, mode fs.FileMode) { all[hostPath(h, name)] = file{text, mode} }
-		add("server.properties", r.serverProperties(h), public)
+		add(serverFile, r.serverProperties(h), public)
 		add(secretsFile, r.secrets.ofHosts(), secret)
 		add(tokenFile, r.secrets.metrics+"\n", secret)
 		add(trustFile, r.trusted, public)
 		for _, name := range r.servicesOf(h) {
-			add(name+".properties", r.serviceProperties(h, name), public)
+			add(name+".properties", r.withProperties(name, r.serviceProperties(h, name)), public)
 		}
 		if !r.isTrial() {
 			add("moldau.service", string(unit), public)
@@ -131,19 +137,21 @@ func (r renderer) files() (tree, error) {
 	return all, nil
 }
 
-func (r renderer) brokers() string {
+func (r renderer) brokers() string { return r.addresses(r.seeds()) }
+
+func (r renderer) addresses(brokers []host) string {
 	var all []string
-	for _, h := range r.seeds() {
-		all = append(all, address(h.Name, clientPort))
+	for _, h := range brokers {
+		all = append(all, r.address(h, clientPort))
 	}
 	return strings.Join(all, ",")
 }
 
-// urls returns the addresses of a service on the seeds.
-func (r renderer) urls(service string) (all []string) {
-	for _, h := range r.seeds() {
+// urls returns the addresses of a service on brokers.
+func (r renderer) urls(service string, brokers []host) (all []string) {
+	for _, h := range brokers {
 		if slices.Contains(r.Services, service) {
-			all = append(all, "https://"+address(h.Name, r.ports[service]))
+			all = append(all, "https://"+r.address(h, service))
 		}
 	}
 	return all
@@ -159,10 +167,12 @@ func (r renderer) servicesOf(h host) []string {
 // context returns the administrator's context. It has no user of its own, which would override the
 // user of another --command-config.
 func (r renderer) context() clikit.Context {
-	c := clikit.Context{Brokers: r.brokers(), CommandConfig: path.Join(r.Directory, adminFile), Services: map[string]string{}}
+	brokers := r.where(host.isBroker)
+	c := clikit.Context{Brokers: r.addresses(brokers), CommandConfig: path.Join(r.Directory, adminFile)}
+	c.Services = map[string]string{}
 	for _, service := range []string{"registry", "connect", "sql"} {
-		if urls := r.urls(service); len(urls) > 0 {
-			c.Services[service] = urls[0]
+		if urls := r.urls(service, brokers); len(urls) > 0 {
+			c.Services[service] = strings.Join(urls, ",")
 		}
 	}
 	return c
@@ -175,9 +185,9 @@ func (r renderer) scrapeConfig() scrape.Config {
 		config.Targets = append(config.Targets, scrape.Target{Kind: kind, Address: address(h.Name, port), TLS: true, Auth: scrape.Token})
 	}
 	for _, h := range r.Hosts {
-		add(scrape.Node, h, httpPort)
+		add(scrape.Node, h, r.port(httpPort))
 		for _, service := range r.servicesOf(h) {
-			add(service, h, r.ports[service])
+			add(service, h, r.port(service))
 		}
 	}
 	return config
@@ -201,7 +211,7 @@ func (r renderer) directories(h host) (config, state, logs string) {
 		own := path.Join(r.Directory, hostPath(h, ""))
 		return own, own, own
 	}
-	return "/etc/moldau", "/var/lib/moldau", "/var/log/moldau"
+	return "/etc/moldau", cmp.Or(r.Data, stateDefault), "/var/log/moldau"
 }
 
 // bindHost is empty except in a trial. A host's name can resolve to a loopback address on the host
@@ -219,9 +229,14 @@ type text struct{ strings.Builder }
 func (t *text) line(format string, args ...any) { fmt.Fprintf(t, format+"\n", args...) }
 
 func (r renderer) serverProperties(h host) string {
+	return r.withProperties("", r.generatedProperties(h))
+}
+
+// generatedProperties returns the properties of a node without those of --set.
+func (r renderer) generatedProperties(h host) string {
 	config, state, logs := r.directories(h)
 	secretRef := func(key string) string { return fmt.Sprintf("${file:%s/%s:%s}", config, secretsFile, key) }
-	var listeners, advertised, voters []string
+	var listeners, advertised, voters, others []string
 	listen := func(name string, port int) {
 		listeners = append(listeners, name+"://"+address(r.bindHost(h), port))
 		advertised = append(advertised, name+"://"+address(h.Name, port))
@@ -229,13 +244,16 @@ func (r renderer) serverProperties(h host) string {
 	httpsListener := "CONTROLLER"
 	if h.isBroker() {
 		httpsListener = "CLIENTS"
-		listen("CLIENTS", clientPort)
+		listen("CLIENTS", r.port(clientPort))
 	}
 	if h.isVoter() {
-		listen("CONTROLLER", controllerPort)
+		listen("CONTROLLER", r.port(controllerPort))
 	}
 	for _, voter := range r.where(host.isVoter) {
-		voters = append(voters, fmt.Sprint(voter.ID, "@", address(voter.Name, controllerPort)))
+		voters = append(voters, fmt.Sprint(voter.ID, "@", r.address(voter, controllerPort)))
+		if voter.ID != h.ID {
+			others = append(others, r.address(voter, controllerPort))
+		}
 	}
 
 	var t text
@@ -245,7 +263,11 @@ func (r renderer) serverProperties(h host) string {
 	if h.Rack != "" {
 		t.line("broker.rack=%s", h.Rack)
 	}
-	t.line("controller.quorum.voters=%s", strings.Join(voters, ","))
+	if h.Joins {
+		t.line("controller.quorum.bootstrap.servers=%s", strings.Join(others, ","))
+	} else {
+		t.line("controller.quorum.voters=%s", strings.Join(voters, ","))
+	}
 	t.line("log.dirs=%s/data", state)
 	if r.Replicas > 0 {
 		t.line("default.replication.factor=%d", r.Replicas)
@@ -277,7 +299,7 @@ func (r renderer) serverProperties(h host) string {
 	}
 
 	t.line("\n# Metrics need the token. Profiles and other diagnostics are served only to this host.")
-	t.line("moldau.http.listen=%s:%d", r.bindHost(h), httpPort)
+	t.line("moldau.http.listen=%s:%d", r.bindHost(h), r.port(httpPort))
 	t.line("moldau.http.tls.listener=%s", httpsListener)
 	t.line("moldau.http.metrics.token.file=%s/%s", config, tokenFile)
 	t.line("moldau.http.diagnostics=local")
@@ -309,14 +331,24 @@ func (r renderer) serverProperties(h host) string {
 func (r renderer) serviceProperties(h host, service string) string {
 	_, state, _ := r.directories(h)
 	var t text
-	t.line("# The service %s, at https://%s. It inherits its address and its security from the node.", service, address(h.Name, r.ports[service]))
+	const heading = "# The service %s, at https://%s. It inherits its address and its security from the node."
+	t.line(heading, service, r.address(h, service))
+	if port := r.Ports[service]; port != 0 {
+		t.line("listeners=https://%s", address(r.bindHost(h), port))
+	}
+	if extra := r.certifiedNames(h)[1:]; len(extra) > 0 {
+		t.line("moldau.http.hosts=%s", strings.Join(extra, ","))
+	}
 	switch service {
 	case "sql":
 		t.line("ksql.streams.state.dir=%s/sql", state)
 		t.line("# PostgreSQL clients also need TLS and a user of the cluster.")
-		t.line("moldau.sql.postgres.listener=%s:%d", r.bindHost(h), postgresPort)
+		t.line("moldau.sql.postgres.listener=%s:%d", r.bindHost(h), r.port(postgresPort))
 	case "connect":
 		t.line("# Connectors reach only these directories and variables. Never list the node's files or data.")
+		if !r.isTrial() { // the node can create a directory only there
+			state = stateDefault
+		}
 		t.line("moldau.connector.paths=%s/connect/", state)
 		t.line("moldau.connector.variables=")
 	case "console":

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -67,6 +65,7 @@ func (o *options) rotate(a *clikit.App, s step) error {
 		return err
 	}
 	r := &rotator{app: a, options: o, plan: &plan{dir: directory(o.dir)}}
+	r.defaultPorts = defaultPorts(o.services)
 	err = r.read()
 	if err != nil {
 		return err
@@ -160,7 +159,7 @@ func (r *rotator) checkSameScope() error {
 }
 
 func (r *rotator) nodes() nodes {
-	return nodes{layout: r.layout, rotation: &r.state, trusted: r.trusted, timeout: r.app.Timeout}
+	return nodes{renderer: r.renderer, rotation: &r.state, timeout: r.app.Timeout}
 }
 
 // advance makes the changes of a step in the cluster's users, and stores the progress.
@@ -217,11 +216,9 @@ func (r *rotator) writeFiles(hosts []hostReport) error {
 		return err
 	}
 	if !r.isTrial() {
-		files[applyFile], err = r.applyScript(hosts)
+		files[applyFile] = r.applyScript(hosts)
 	}
-	if err == nil {
-		err = r.dir.update(files)
-	}
+	err = r.dir.update(files)
 	if err != nil {
 		return err
 	}
@@ -229,16 +226,10 @@ func (r *rotator) writeFiles(hosts []hostReport) error {
 }
 
 // applyScript returns a script that installs the directories of hosts, and restarts one node at a time.
-func (r *rotator) applyScript(hosts []hostReport) (file, error) {
-	dir, err := filepath.Abs(string(r.dir))
-	connection := fmt.Sprintf("-b %s --command-config %s",
-		clikit.ShellQuote(r.brokers()), clikit.ShellQuote(path.Join(dir, adminFile)))
-	var t text
-	t.line("#!/bin/sh\n# Installs the new files, and restarts one node at a time. You can run it again.\nset -eu")
-	for _, h := range hosts {
-		t.line("\n%s || exit", directory(dir).installCommand(h.host))
-		t.line("moldau cluster safe-to-stop %d --wait 10m %s", h.ID, connection)
-		t.line("ssh -t %s 'sudo systemctl restart moldau'", h.Name)
+func (r *rotator) applyScript(reports []hostReport) file {
+	var hosts []host
+	for _, report := range reports {
+		hosts = append(hosts, report.host)
 	}
-	return file{t.String(), executable}, err
+	return r.script(restartScript, hosts, "..")
 }

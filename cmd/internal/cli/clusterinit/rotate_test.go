@@ -181,7 +181,7 @@ func TestConstrainedAuthority(t *testing.T) {
 		w.must(err)
 		for host := range strings.FieldsSeq(c.outside) {
 			w.changesNothing("rotate-secrets start' and --domains or --networks", "--add-hosts="+host)
-			_, _, err := (&issuer{ca, []byte(trusted)}).issue(host, day)
+			_, _, err := (&issuer{ca, []byte(trusted)}).issue([]string{host}, day)
 			if err == nil {
 				t.Errorf("%s: the CA's key can certify %s", c.flags, host)
 			}

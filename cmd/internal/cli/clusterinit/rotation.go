@@ -94,7 +94,7 @@ func (r *rotation) generate(p *plan, o *options) error {
 		return err
 	}
 	ca.trusted = []byte(p.trusted)
-	_, _, err = ca.issue(p.Hosts[0].Name, day) // the running nodes must trust the CA
+	_, _, err = ca.issue(names(p.Hosts[:1]), day) // the running nodes must trust the CA
 	if err == nil && p.CAKey == "" {
 		ca, err = r.replace(ca, p.layout, o)
 	}
@@ -103,7 +103,7 @@ func (r *rotation) generate(p *plan, o *options) error {
 	}
 	r.Keystores = map[string]string{}
 	for _, h := range p.Hosts {
-		keystore, _, err := ca.issue(h.Name, time.Duration(o.days)*day)
+		keystore, _, err := ca.issue(p.certifiedNames(h), time.Duration(o.days)*day)
 		if err != nil {
 			return err
 		}

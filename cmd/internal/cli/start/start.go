@@ -144,7 +144,7 @@ func (s *options) addFlags(c *cobra.Command) {
 	f.StringVar(&s.firstUser, "first-user", "", "create this super user if the cluster has never had a SCRAM user")
 	f.StringVar(&s.firstPassword, "first-user-password-file", "", "file that contains the password of --first-user")
 	f.BoolVar(&s.resetFirstUser, "reset-first-user", false,
-		"set the password of --first-user even if the cluster has users, to recover from a lost password")
+		"set the password of --first-user or moldau.first.user even if the cluster has users, as after a lost password")
 	f.BoolVar(&s.hints, "hints", false, "print example commands after startup, even if the output is not a terminal")
 }
 
@@ -159,8 +159,10 @@ func (s *options) properties(c *cobra.Command) ([]config.Property, error) {
 
 // applyFirstUser configures the node to create the first user as a super user.
 func (s *options) applyFirstUser(cfg *config.Broker) error {
+	hasUser := s.firstUser != "" || cfg.FirstUser != nil
+	cfg.ResetFirstUser = s.resetFirstUser
 	switch {
-	case s.resetFirstUser && (s.firstUser == "" || !cfg.IsBroker):
+	case s.resetFirstUser && (!hasUser || !cfg.IsBroker):
 		return errors.New("--reset-first-user requires --first-user and --first-user-password-file, on a broker")
 	case s.firstUser == "" && s.firstPassword == "":
 		return nil
@@ -172,7 +174,6 @@ func (s *options) applyFirstUser(cfg *config.Broker) error {
 		return err
 	}
 	cfg.FirstUser = &config.Credentials{User: s.firstUser, Password: password}
-	cfg.ResetFirstUser = s.resetFirstUser
 	if principal := acl.User(s.firstUser); !slices.Contains(cfg.SuperUsers, principal) {
 		cfg.SuperUsers = append(cfg.SuperUsers, principal)
 		if cfg.Authorize {

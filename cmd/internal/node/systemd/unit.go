@@ -20,13 +20,21 @@ type Unit struct {
 	WorkingDirectory string   // default /var/lib/moldau
 	EnvironmentFile  string   // default /etc/moldau/environment; the file need not exist
 	User             string   // also the group; default moldau
+	Mount            string   // a directory whose file system must be mounted before the node starts
 }
 
 // Render returns the content of the unit file.
-func (u Unit) Render() ([]byte, error) {
+func (u Unit) Render() ([]byte, error) { return u.render(unitFormat) }
+
+// Once returns a drop-in that starts the node with the Arguments, and leaves it stopped if it fails.
+func (u Unit) Once() ([]byte, error) {
+	return u.render("[Service]\nExecStart=\nExecStart=%[4]s\nRestart=no\n")
+}
+
+func (u Unit) render(format string) ([]byte, error) {
 	program, config := cmp.Or(u.Program, "/usr/bin/moldau"), cmp.Or(u.Config, "/etc/moldau/server.properties")
 	directory, environment := cmp.Or(u.WorkingDirectory, stateDirectory), cmp.Or(u.EnvironmentFile, "/etc/moldau/environment")
-	for _, p := range []string{program, config, directory, environment} {
+	for _, p := range []string{program, config, directory, environment, cmp.Or(u.Mount, "/")} {
 		// systemd has no escape for these characters in the paths of some directives.
 		if !path.IsAbs(p) || strings.ContainsAny(p, `"'\$*?[`) || strings.ContainsFunc(p, unicode.IsControl) || p != strings.TrimSpace(p) {
 			return nil, fmt.Errorf("invalid path %q for a systemd unit: must be absolute, without quotes, backslashes, wildcards or $", p)
@@ -41,7 +49,12 @@ func (u Unit) Render() ([]byte, error) {
 		command = append(command, quote(argument))
 	}
 	literal := strings.NewReplacer("%", "%%").Replace // % starts a specifier
-	return fmt.Appendf(nil, unitFormat, user, literal(directory), literal(environment), literal(strings.Join(command, " "))), nil
+	mount := ""
+	if u.Mount != "" {
+		mount = "RequiresMountsFor=" + literal(quote(u.Mount)) + "\n"
+	}
+	start := literal(strings.Join(command, " "))
+	return fmt.Appendf(nil, format, user, literal(directory), literal(environment), start, mount), nil
 }
 
 // quote returns an argument as one word of a command line (systemd.syntax(7)).
@@ -57,6 +70,12 @@ Description=Moldau, an Apache Kafka-compatible broker
 Documentation=https://github.com/moldau/moldau
 After=network-online.target
 Wants=network-online.target
+%[5]s# A start can wait indefinitely for other nodes. With the default dependencies, the boot would wait for it.
+DefaultDependencies=no
+Requires=sysinit.target
+After=sysinit.target basic.target
+Conflicts=shutdown.target
+Before=shutdown.target
 
 [Service]
 User=%[1]s
