@@ -4,7 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
 
 	"github.com/moldau/moldau/internal/client/admin"
 )
@@ -77,6 +82,21 @@ func (a *App) selectContext() (s selectedContext, err error) {
 		s.Context, err = file.Find(s.name)
 	}
 	return s, err
+}
+
+// ContextConnection returns the brokers and the security properties of a context. No flag or variable overrides them.
+func (a *App) ContextConnection(name string) (brokers string, security map[string]string, err error) {
+	other := New(a.In, a.Out, a.Err, a.Getenv)
+	other.flags, other.contextName = pflag.NewFlagSet("", pflag.ContinueOnError), name
+	if err := other.applyContext(); err != nil {
+		return "", nil, err
+	}
+	security, err = other.security.properties()
+	maps.DeleteFunc(security, func(property, _ string) bool {
+		group, _, _ := strings.Cut(property, ".")
+		return !slices.Contains([]string{"security", "ssl", "sasl"}, group)
+	})
+	return other.Brokers, security, err
 }
 
 // ContextFlagGiven reports whether the command line has --context.

@@ -75,8 +75,8 @@ func ConnectFlag() ServiceFlag {
 }
 
 // Client returns the URL of the service, without credentials, and a client for it. address is the
-// value of the flag, which can list several instances. The client authenticates with the credentials in the address, or else with
-// those of the global flags.
+// value of the flag, which can list several instances. The client authenticates with the
+// credentials in the address, or else with those of the global flags.
 func (f ServiceFlag) Client(a *App, address string, timeout time.Duration) (*url.URL, *http.Client, error) {
 	if err := a.applyContext(); err != nil {
 		return nil, nil, err

@@ -23,6 +23,8 @@ import (
 	"github.com/moldau/moldau/internal/service"
 )
 
+const toUsage = "bootstrap servers of the target, like --brokers, or context:NAME"
+
 // clusterFlags select the clusters and the topics of a command.
 type clusterFlags struct {
 	app                  *clikit.App
@@ -37,9 +39,9 @@ type clusterFlags struct {
 func newClusterFlags(a *clikit.App, def *service.Definition, c *cobra.Command, needsSource bool) *clusterFlags {
 	f := &clusterFlags{app: a, def: def, command: c, needsSource: needsSource, source: map[string]string{}, target: map[string]string{}}
 	if needsSource {
-		c.Flags().StringVar(&f.from, "from", "", "bootstrap servers of the source")
+		c.Flags().StringVar(&f.from, "from", "", "bootstrap servers of the source, or context:NAME")
 	}
-	c.Flags().String("to", "", "bootstrap servers of the target; the same as --brokers")
+	c.Flags().String("to", "", toUsage)
 	c.Flags().StringVar(&f.config, "config", "", "properties file of the mirror, for the addresses, the credentials and the topics")
 	c.Flags().StringVar(&f.topics, "topics", "", "regular expression for the topics (default all mirror topics)")
 	return f
@@ -53,7 +55,9 @@ func (f *clusterFlags) load() error {
 	if err == nil {
 		_, _, err = service.Load(f.def, given) // the service logs the warnings
 	}
-	for _, p := range given {
+	ofContexts, contextErr := expandContexts(f.app, f.command)
+	err = cmp.Or(err, contextErr)
+	for _, p := range append(given, ofContexts...) {
 		if name, ok := strings.CutPrefix(p.Name, f.def.Remotes[0]); ok {
 			f.source[name] = strings.TrimSpace(p.Value)
 		} else {
