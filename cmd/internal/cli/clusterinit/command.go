@@ -186,7 +186,7 @@ func (o *options) describeSettings(p *plan, l *layout) (err error) {
 	if o.data != "" {
 		data := path.Clean(o.data)
 		if !isNew && data != cmp.Or(l.Data, stateDefault) && o.restore.url == "" {
-			return errors.New("--data cannot change without --restore, because the nodes would start without their records")
+			return errors.New("--data changes only with --restore, or the nodes would start without their records")
 		}
 		l.Data = data
 	}

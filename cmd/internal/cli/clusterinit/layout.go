@@ -131,7 +131,7 @@ func (l *layout) remove(name string) error {
 	}
 	removed := l.Hosts[i]
 	if removed.isVoter() {
-		return fmt.Errorf("cannot remove %s, because it is a controller: replace it with --replace-hosts %[1]s=NEW", name)
+		return fmt.Errorf("cannot remove %s, because it is a controller: use --replace-hosts %[1]s=NEW", name)
 	}
 	l.Hosts, l.RemovedID = slices.Delete(l.Hosts, i, i+1), max(l.RemovedID, removed.ID)
 	if !removed.Added {

@@ -116,7 +116,8 @@ func TestNamesDataAndPorts(t *testing.T) {
 		t.Error("the certificates have other names")
 	}
 	changed := w.run("", "--extra-names=b=10.0.0.2", "--remove-names=a=10.0.0.1")
-	if !certifies("b", "10.0.0.2") || certifies("a", "10.0.0.1") || slices.Contains(changed, "cluster/hosts/c/node.pem") {
+	hasRenewedAll := slices.Contains(changed, "cluster/hosts/c/node.pem")
+	if !certifies("b", "10.0.0.2") || certifies("a", "10.0.0.1") || hasRenewedAll {
 		t.Errorf("the change of the names has written %v", changed)
 	}
 	w.enter(w.newRotator(), switched)

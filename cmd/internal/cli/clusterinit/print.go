@@ -71,7 +71,8 @@ func (p *plan) printChanges(a *clikit.App, files []string) {
 			if next, isReplaced := p.withID(h.ID); isReplaced {
 				a.Printlnf("%s replaces %s, which must never start again; delete %s", next.Name, h.Name, dir)
 			} else {
-				a.Printlnf("removed %s; when 'moldau broker decommission %d' has completed, delete %s", h.Name, h.ID, dir)
+				const format = "removed %s; when 'moldau broker decommission %d' has completed, delete %s"
+				a.Printlnf(format, h.Name, h.ID, dir)
 			}
 			a.Printlnf("%s still has valid secrets; replace them with: %s", h.Name, stepStart.command())
 		}
@@ -129,7 +130,7 @@ func (p *plan) printSteps(a *clikit.App, changed []host) {
 			task = "After a later change, this loop installs the files, and restarts one node at a time"
 		}
 		a.Printlnf("\n%s:\n  sh %s", task, clikit.ShellQuote(p.dir.path(restartFile)))
-		a.Printlnf("For an upgrade, add the command that upgrades the package, such as 'sudo apt-get install -y ./FILE'.")
+		a.Printlnf("For an upgrade, add the command that upgrades the package, such as 'sudo dpkg -i moldau.deb'.")
 	case len(running) > 0:
 		p.printInstallation(a, running)
 	}

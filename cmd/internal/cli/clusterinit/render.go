@@ -95,7 +95,8 @@ func (r renderer) port(name string) int { return cmp.Or(r.Ports[name], r.default
 func (r renderer) files() (tree, error) {
 	client := clientfile.Client{
 		Brokers: r.brokers(), User: adminUser, Password: r.secrets.admin, Mechanism: "SCRAM-SHA-512",
-		TLS: true, Truststore: path.Join(r.Directory, trustFile), TruststoreType: "PEM", Registries: strings.Join(r.urls("registry", r.seeds()), ","),
+		TLS: true, Truststore: path.Join(r.Directory, trustFile), TruststoreType: "PEM",
+		Registries: strings.Join(r.urls("registry", r.seeds()), ","),
 	}
 	all := tree{
 		adminFile:                 {string(client.Java()), secret},

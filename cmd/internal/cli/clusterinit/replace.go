@@ -20,7 +20,7 @@ func (l *layout) replace(elements []string) (replaced []string, err error) {
 		i := slices.Index(names(l.Hosts), lost)
 		switch {
 		case i < 0:
-			return nil, fmt.Errorf("invalid value %q for --replace-hosts: %q is not a host of the cluster", element, lost)
+			return nil, fmt.Errorf("invalid value for --replace-hosts: %q is not a host of the cluster", lost)
 		case slices.Contains(replaced, lost):
 			return nil, fmt.Errorf("--replace-hosts lists the host %s twice", lost)
 		case name != lost && slices.Contains(names(l.Hosts), name):

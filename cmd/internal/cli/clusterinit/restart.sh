@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs each host's files, and restarts one node at a time. After an interruption, run it again.
 # For an upgrade, give the command that upgrades the package on a host:
-#   sh restart.sh 'sudo apt-get install -y ./moldau.deb'
+#   sh restart.sh 'sudo dpkg -i moldau.deb'
 set -eu
 cd "$(dirname "$0")/@UP@"
 upgrade=${1:-}

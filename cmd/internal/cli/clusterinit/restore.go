@@ -54,7 +54,7 @@ func (r *restoreFlags) describe(l *layout, isNew bool, store string) (flags []st
 	case r.drill && !isNew && !l.Drill:
 		return nil, errors.New("a drill needs its own cluster: add --dir, --name and --hosts with other values")
 	case store == "" && l.Store != "", strings.TrimSuffix(store, "/") == strings.TrimSuffix(r.url, "/"):
-		return nil, errors.New("the restored cluster needs a new, empty location for its own backups: name it in --store")
+		return nil, errors.New("the restored cluster needs a new location for its own backups: name it in --store")
 	}
 	if isNew {
 		l.Origin, l.Drill = r.url, r.drill

@@ -48,7 +48,7 @@ func (l *layout) setPorts(pairs []string, defaults map[string]int, isNew bool) e
 		case port < 1024:
 			return fmt.Errorf("invalid value %q for --ports: the node's user cannot listen below 1024", pair)
 		case isFixed && ports[name] != int(port):
-			return fmt.Errorf("the port %s cannot change, because the nodes and the clients find each other there", name)
+			return fmt.Errorf("the port %s cannot change, because nodes and clients depend on it", name)
 		}
 		ports[name] = int(port)
 	}
@@ -72,7 +72,7 @@ func (l *layout) checkData() error {
 	case l.isTrial():
 		return errors.New("a trial keeps its data in --dir, so --data does not apply")
 	case !regexp.MustCompile(`^(/[\w.-]+)+$`).MatchString(l.Data) || path.Clean(l.Data) != l.Data:
-		return fmt.Errorf("invalid value %q for --data: must be an absolute path of letters, digits and \"-_.\"", l.Data)
+		return fmt.Errorf("invalid value %q for --data: must be an absolute path without special characters", l.Data)
 	case regexp.MustCompile(`^/(usr|boot|efi|etc|proc|sys|dev|run|var/lib/moldau/connect)(/|$)`).MatchString(l.Data):
 		return fmt.Errorf("invalid value %q for --data: the node cannot keep its data there", l.Data)
 	}
@@ -97,7 +97,7 @@ func (l *layout) setNames(added, removed []string) error {
 		case i < len(added):
 			*list = slices.Sorted(slices.Values(append(others, name)))
 		case len(others) == len(*list):
-			return fmt.Errorf("invalid value %q for --remove-names: --extra-names has not added it in this form", element)
+			return fmt.Errorf("invalid value %q for --remove-names: --extra-names has not added it", element)
 		default:
 			*list = others
 		}
