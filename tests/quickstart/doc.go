@@ -7,6 +7,7 @@
 // how it is tested:
 //
 //   - An "sh" block is run. The blocks of a page share a node and a directory.
+//   - On the pages about a generated cluster, an "sh" block runs on test hosts under systemd.
 //   - A "bash" block is not run. Use it for commands that need a cluster, Docker
 //     or a second terminal.
 //   - A "go" block with a package clause is compiled. Blocks of one page with the

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -79,8 +80,8 @@ func pagesIn(t *testing.T, root string) map[string]string {
 func TestManual(t *testing.T) {
 	root, pages := manualPages(t)
 	for name, text := range pages {
-		hasOwnTest := name == pipelinePage || name == productionPage || name == rotationPage
-		if hasOwnTest || !strings.Contains(text, "\n```sh\n") {
+		withOwnTest := []string{pipelinePage, productionPage, rotationPage, restartPage, runbookPage}
+		if slices.Contains(withOwnTest, name) || !strings.Contains(text, "\n```sh\n") {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -115,6 +116,8 @@ type session struct {
 	addresses []string // pairs of an address on the page and its replacement
 	// postgresMissing is set if the page needs PostgreSQL and it is not installed.
 	postgresMissing bool
+	// extraTime extends the time that a section may take.
+	extraTime time.Duration
 }
 
 // newSession starts a node and the other servers that the page's shell blocks use.
@@ -271,7 +274,7 @@ func (s *session) run(t *testing.T, section string) {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute+s.extraTime)
 	defer cancel()
 	shell := exec.CommandContext(ctx, "bash", "-e", "-x", "-c", script.String())
 	shell.Dir, shell.Env, shell.Stdout, shell.Stderr = s.dir, s.env, log, log

@@ -5,14 +5,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/client/admin"
-	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/testkit/hosts"
 	"github.com/moldau/moldau/internal/testkit/node"
@@ -52,24 +48,28 @@ type production struct {
 	t *testing.T
 	// hostsDir has a directory for each host, with its home directory and its log.
 	hostsDir string
-	hosts    map[string]*hosts.Host
+	hosts    map[string]*machine
+	// program is the binary of the administrator and of the hosts that boot next.
+	program string
+	// storeDir appears on all machines as storePath.
+	storeDir string
+	// written counts the acknowledged records of the load. Each has its number as its value.
+	written atomic.Int64
 	// loadClients counts the clients that startLoad has begun to create.
 	loadClients atomic.Int64
 }
 
 // TestProductionPage runs the page on four hosts. The scripts in testdata/production stand in for the
-// access to the hosts and for systemctl. Between the sections, it checks what the page promises.
+// access to the hosts. Between the sections, it checks what the page promises.
 func TestProductionPage(t *testing.T) {
 	peer.Heavy(t)
-	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
-		peer.LeaveOut(t, "installation on test hosts", "it needs Linux and root")
-	}
-	for _, program := range []string{"prometheus", "kcat", "curl", "psql", "setpriv", "systemd-analyze"} {
+	needsSystemd(t)
+	for _, program := range []string{"prometheus", "kcat", "curl", "psql", "systemd-analyze"} {
 		peer.Program(t, program)
 	}
 	hosts.Run(t, func(network *hosts.Network) {
 		root, pages := manualPages(t)
-		p := newProduction(t, root, network)
+		p := newProduction(t, root, network, node.Binary(t), productionHosts...)
 		sections := map[string]string{}
 		for section := range strings.SplitSeq(pages[productionPage], "\n## ") {
 			if title, _, _ := strings.Cut(section, "\n"); shellText(section) != "" {
@@ -93,6 +93,8 @@ func TestProductionPage(t *testing.T) {
 		run("Use the services")
 		p.checkServices(productionHosts[:3])
 		p.checkProfiles()
+		p.checkConverters()
+		run("Reach a node's HTTP port")
 		stopLoad := p.startLoad()
 		run("Add a host")
 		p.awaitServices(productionHosts)
@@ -106,71 +108,12 @@ func TestProductionPage(t *testing.T) {
 		p.await("moldau doctor --strict", "")
 		run("Check the cluster")
 		p.checkLogs()
+		delete(sections, changeSection) // TestYearOfGeneratedCluster runs these
+		delete(sections, replaceSection)
 		for title := range sections {
 			t.Errorf("the test does not run the section %q", title)
 		}
 	})
-}
-
-func newProduction(t *testing.T, root string, network *hosts.Network) *production {
-	p := &production{t: t, hostsDir: t.TempDir(), hosts: map[string]*hosts.Host{}}
-	names := "127.0.0.1 localhost\n"
-	for _, name := range productionHosts {
-		p.hosts[name] = network.AddHost()
-		names += p.hosts[name].Address() + " " + name + "\n"
-	}
-	namesFile := filepath.Join(p.hostsDir, "names")
-	writeFile(t, namesFile, names)
-	for name, h := range p.hosts {
-		dir := filepath.Join(p.hostsDir, name)
-		var enter []string
-		for _, word := range h.Wrap() {
-			enter = append(enter, clikit.ShellQuote(word))
-		}
-		writeFile(t, filepath.Join(dir, "enter"), "#!/bin/sh\nexec "+strings.Join(enter, " ")+` "$@"`+"\n")
-		p.must(errors.Join(os.Chmod(filepath.Join(dir, "enter"), 0o755), os.Mkdir(filepath.Join(dir, "home"), 0o700)))
-		h.Isolate("/etc", "/usr/bin", "/var/lib", "/var/log")
-		h.Run("cp", namesFile, "/etc/hosts")
-		h.Bind(node.Binary(t), "/usr/bin/moldau")
-		h.Bind(p.listenForReadiness(dir), "/var/lib/systemd-test/notify")
-	}
-	network.Clients.Isolate("/etc", "/usr/bin")
-	network.Clients.Run("cp", namesFile, "/etc/hosts")
-	network.Clients.Bind(node.Binary(t), "/usr/bin/moldau")
-	p.session = &session{dir: t.TempDir(), env: []string{
-		"PATH=" + filepath.Join(root, "tests", "quickstart", "testdata", "production") + ":/usr/bin:/usr/sbin:/bin:/sbin",
-		"HOME=" + t.TempDir(), "TEST_HOSTS=" + p.hostsDir,
-	}}
-	t.Cleanup(func() {
-		for _, name := range productionHosts {
-			if log := p.log(name); t.Failed() {
-				t.Logf("the end of the log of %s:\n%s", name, log[max(0, len(log)-6000):])
-			}
-		}
-	})
-	return p
-}
-
-// listenForReadiness returns a socket for a node's messages to systemd.
-func (p *production) listenForReadiness(dir string) string {
-	path := filepath.Join(dir, "notify")
-	socket, err := net.ListenPacket("unixgram", path)
-	p.must(err)
-	p.must(os.Chmod(path, 0o666))
-	p.t.Cleanup(func() { socket.Close() })
-	go func() {
-		message := make([]byte, 4096)
-		for {
-			n, _, err := socket.ReadFrom(message)
-			if err != nil {
-				return
-			}
-			if strings.Contains(string(message[:n]), "READY=1") {
-				_ = os.WriteFile(filepath.Join(dir, "ready"), nil, 0o600) // after a failure, the start times out
-			}
-		}
-	}()
-	return path
 }
 
 func (p *production) must(err error) {
@@ -178,11 +121,6 @@ func (p *production) must(err error) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-}
-
-func (p *production) log(host string) string {
-	text, _ := os.ReadFile(filepath.Join(p.hostsDir, host, "log")) // the node may not have started
-	return string(text)
 }
 
 // try runs a command line on the administrator's machine.
@@ -216,7 +154,7 @@ func (p *production) expect(line string, succeeds bool, want string) {
 func (p *production) awaitServices(names []string) {
 	for _, name := range names {
 		for _, service := range []string{"registry", "connect", "sql", "console"} {
-			wait.Contains(p.t, productionTimeout, fmt.Sprintf("\nready %s=https://%s:", service, name), func() string { return p.log(name) })
+			p.await(fmt.Sprintf("ssh %s '%s'", name, showLog), fmt.Sprintf("\nready %s=https://%s:", service, name))
 		}
 	}
 }
@@ -266,6 +204,32 @@ func (p *production) checkServices(names []string) {
 	}
 	p.await("moldau connector status archive | grep -o 'kafka[0-9]:8083' | sort -u | wc -l | grep -v '^[012]$'", "")
 	p.await("for host in "+strings.Join(names, " ")+"; do ssh $host 'cat /var/lib/moldau/connect/payments.txt'; done 2>&1 | grep customer | sort -u | wc -l", "2")
+}
+
+// checkConverters checks which converters get the worker's identity, and the advice for a source without an ACL.
+func (p *production) checkConverters() {
+	const files = "/var/lib/moldau/connect/"
+	onAll := func(command string) string {
+		return "for host in kafka1 kafka2 kafka3; do ssh $host '" + command + "'; done; true"
+	}
+	sink := "name=avro\nconnector.class=file-sink\ntopics=customers\nvalue.converter=avro\nfile=" + files + "avro.txt\n"
+	writeFile(p.t, filepath.Join(p.dir, "avro.properties"), sink)
+	writeFile(p.t, filepath.Join(p.dir, "named.properties"),
+		sink+"value.converter.schema.registry.url=https://kafka1:8081\n")
+	p.expect(`moldau topic create customers && echo '{"name":"eve"}' | moldau produce customers --schema`, true, "")
+	p.expect("moldau acl add --allow moldau-connect --consumer --topic customers", true, "")
+	p.expect("moldau connector validate named.properties", false, "value.converter.basic.auth.user.info")
+	p.expect("moldau connector create avro.properties", true, "")
+	p.await(onAll("cat "+files+"avro.txt"), "eve")
+
+	p.expect(onAll("sudo -u moldau sh -c \"mkdir -p "+files+" && echo line >"+files+"in.txt\""), true, "")
+	writeFile(p.t, filepath.Join(p.dir, "source.properties"),
+		"name=lines\nconnector.class=file-source\ntopic=lines\nvalue.converter=avro\nfile="+files+"in.txt\n")
+	p.await("moldau connector create source.properties; moldau connector status lines; true",
+		"moldau acl add --allow moldau-connect --operation write --topic lines")
+	p.expect("moldau acl add --allow moldau-connect --producer --topic lines", true, "")
+	p.await("moldau connector restart lines; timeout 10 moldau consume lines --schema -n 1", "line")
+	p.expect("moldau connector delete avro && moldau connector delete lines", true, "")
 }
 
 // checkProfiles reads the profiles of one host through the console of another. Each process must itself
@@ -325,9 +289,18 @@ func (p *production) dialAsApplication() (*kgo.Client, error) {
 
 // startLoad writes records as the application until stop is called. No write may fail.
 func (p *production) startLoad() (stop func()) {
-	ctx, cancel := context.WithCancel(p.t.Context())
+	finish, _ := p.load()
+	return func() {
+		finish()
+		p.checkRecords(p.written.Load(), p.written.Load())
+	}
+}
+
+// load is like startLoad. abandon does not wait for the current write.
+func (p *production) load() (finish, abandon func()) {
+	writes, cancelWrites := context.WithCancel(p.t.Context())
+	ctx, cancel := context.WithCancel(writes)
 	var running sync.WaitGroup
-	var written atomic.Int64
 	write := func() error { // with a new client, which needs new TLS handshakes
 		p.loadClients.Add(1)
 		client, err := p.dialAsApplication()
@@ -335,28 +308,54 @@ func (p *production) startLoad() (stop func()) {
 			return err
 		}
 		defer client.Close()
+		defer context.AfterFunc(writes, client.Close)()
 		for range 20 {
-			if err := client.ProduceSync(context.Background(), &kgo.Record{Topic: "orders", Value: []byte("load")}).FirstErr(); err != nil {
+			record := &kgo.Record{Topic: "orders", Value: fmt.Append(nil, "load ", p.written.Load())}
+			if err := client.ProduceSync(context.Background(), record).FirstErr(); err != nil {
 				return err
 			}
-			written.Add(1)
+			p.written.Add(1)
 		}
 		return nil
 	}
 	running.Go(func() {
 		for ticks := time.Tick(pollPause); ctx.Err() == nil; <-ticks {
-			if err := write(); err != nil {
+			if err := write(); err != nil && writes.Err() == nil {
 				p.t.Errorf("a write has failed: %v", err)
 			}
 		}
 	})
-	p.t.Cleanup(running.Wait)
-	return func() {
-		cancel()
-		running.Wait()
-		p.t.Logf("the application has written %d records", written.Load())
-		p.expect("echo [$(moldau consume orders -e | grep -c ^load)]", true, fmt.Sprintf("[%d]", written.Load()))
+	then := func(cancel func()) func() {
+		return func() {
+			cancel()
+			running.Wait()
+		}
 	}
+	p.t.Cleanup(running.Wait)
+	return then(cancel), then(cancelWrites)
+}
+
+// checkRecords checks that the topic has the load's first records in their order, and returns their number.
+func (p *production) checkRecords(least, most int64) (count int64) {
+	p.t.Helper()
+	out, err := p.try("moldau consume orders -e")
+	if err != nil {
+		p.t.Fatalf("%v: %s", err, out[max(0, len(out)-1000):])
+	}
+	for line := range strings.Lines(out) {
+		if !strings.HasPrefix(line, "load ") {
+			continue
+		}
+		if line != fmt.Sprintln("load", count) {
+			p.t.Fatalf("record %d of the load is %q", count, line)
+		}
+		count++
+	}
+	p.t.Logf("the topic has %d records of the application, which must be %d to %d", count, least, most)
+	if count < least || count > most || count == 0 {
+		p.t.Fail()
+	}
+	return count
 }
 
 // awaitCertificates waits until each listener presents its host's new certificate. No handshake may fail.

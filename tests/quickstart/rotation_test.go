@@ -6,9 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -30,7 +28,7 @@ const rotate = "moldau cluster rotate-secrets "
 
 func needsRotationPeers(t *testing.T) {
 	peer.Heavy(t)
-	for _, program := range []string{"kcat", "curl", "psql", "setpriv", "openssl", "java"} {
+	for _, program := range []string{"kcat", "curl", "psql", "openssl", "java"} {
 		peer.Program(t, program)
 	}
 }
@@ -38,12 +36,10 @@ func needsRotationPeers(t *testing.T) {
 // TestRotationPage runs the page on three hosts, while an application writes.
 func TestRotationPage(t *testing.T) {
 	needsRotationPeers(t)
-	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
-		peer.LeaveOut(t, "installation on test hosts", "it needs Linux and root")
-	}
+	needsSystemd(t)
 	hosts.Run(t, func(network *hosts.Network) {
 		root, pages := manualPages(t)
-		p := newProduction(t, root, network)
+		p := newProduction(t, root, network, node.Binary(t), productionHosts...)
 		names := productionHosts[:3]
 		setup, _, _ := strings.Cut(pages[productionPage], "\n## Monitor the cluster")
 		setup, services, _ := strings.Cut(setup, "\n## Use the services")
@@ -118,7 +114,8 @@ func TestRotationPage(t *testing.T) {
 
 // interruptAfterFirstHost runs a step and the part of its script that concerns kafka1.
 func (p *production) interruptAfterFirstHost(step, next string) {
-	p.expect(rotate+step+" && sed '/systemctl restart/q' cluster/rotation/apply.sh >first.sh && sh first.sh", true, "")
+	const applyFirst = "cd cluster/rotation && sed 's/ 2=kafka2 3=kafka3//' apply.sh >first.sh && sh first.sh"
+	p.expect(rotate+step+" && "+applyFirst, true, "")
 	p.expect(rotate+next, false, "these hosts are not ready: kafka2: ")
 	p.expect(rotate+step, true, "Install the new files on kafka2, kafka3,")
 	p.checkWork(productionHosts[:3], step)

@@ -28,7 +28,8 @@ var procedures = map[string]func(*scenario){
 	"Drill":                        drill,
 }
 
-var codeBlock = regexp.MustCompile("(?ms)^ *```\\w*\n(.*?)^ *```$")
+// codeBlock omits the blocks for a generated cluster, which tests/quickstart runs.
+var codeBlock = regexp.MustCompile("(?ms)^ *```bash\n(.*?)^ *```$")
 
 // readPage returns the page's introduction, and the commands of each section.
 func readPage(t *testing.T) (introduction string, commands map[string][]string) {

@@ -59,7 +59,7 @@ func (s *scenario) newSite(name, store string) *site {
 		must(s.T, os.MkdirAll(filepath.Join(h.dir, "data"), 0o700))
 		c.hosts = append(c.hosts, h)
 	}
-	s.examples = append(s.examples, name+":9092", c.seeds())
+	s.examples = append(s.examples, "context:"+name, c.seeds())
 	s.Cleanup(c.logProblems)
 	return c
 }
