@@ -195,9 +195,11 @@ func (p *production) install(flags string) {
 	p.run(p.t, strings.Replace(p.section(productionPage, "Create the cluster"), initialize, initialize+" "+flags, 1))
 	p.follow(productionPage, "Connect an application")
 	p.awaitServices(productionHosts[:3])
-	if p.program != node.Binary(p.t) { // version 0.5.0 does not create the directory for connectors
+	services := p.section(productionPage, "Use the services")
+	if p.program != node.Binary(p.t) { // version 0.5.0 reads from the end, and creates no directory for connectors
+		services = strings.Replace(services, `"CREATE`, `"SET 'auto.offset.reset' = 'earliest'; CREATE`, 1)
 		p.expect("for host in kafka1 kafka2 kafka3; do ssh $host sudo -u moldau mkdir /var/lib/moldau/connect; done",
 			true, "")
 	}
-	p.follow(productionPage, "Use the services")
+	p.run(p.t, services)
 }
