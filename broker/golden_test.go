@@ -32,6 +32,8 @@ func goldenNode(t *testing.T) *node {
 		config.Property{Name: "moldau.log.level", Value: "error"}, // Apache Kafka's level without a logging configuration
 		config.Property{Name: "group.initial.rebalance.delay.ms", Value: "0"},
 		config.Property{Name: "moldau.share.isolation.level", Value: "read_uncommitted"}, // Apache Kafka's default
+		config.Property{Name: "moldau.share.dead.letters.enable", Value: "false"},
+		config.Property{Name: "moldau.group.share.pacing.enable", Value: "false"},
 	)
 }
 

@@ -16,8 +16,10 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 )
 
+// shareProperties disables pacing, so that a fetch acquires whole batches.
 func shareProperties(more ...config.Property) []config.Property {
 	return append(more,
+		config.Property{Name: "moldau.group.share.pacing.enable", Value: "false"},
 		config.Property{Name: "offsets.topic.num.partitions", Value: "1"},
 		config.Property{Name: "share.coordinator.state.topic.num.partitions", Value: "2"},
 		config.Property{Name: "group.share.assignment.interval.ms", Value: "0"},
@@ -239,8 +241,10 @@ func TestShareDelayedDelivery(t *testing.T) {
 }
 
 // deadLetters returns the records of "dlq.t" as text.
-func (c *client) deadLetters() (out []string) {
-	for raw := c.fetch("dlq.t", 0, 0).RecordBatches; len(raw) > 0; {
+func (c *client) deadLetters() []string { return c.deadLettersIn("dlq.t") }
+
+func (c *client) deadLettersIn(topic string) (out []string) {
+	for raw := c.fetch(topic, 0, 0).RecordBatches; len(raw) > 0; {
 		h, b, rest, err := batch.Next(raw)
 		if err != nil {
 			c.t.Fatal(err)

@@ -56,7 +56,12 @@ type ShareGroup struct {
 	OrderHeader     string // empty if the record's key defines the order
 	OrderWaitingMax int
 
-	DeadLetterTopic      string // empty if the group has no dead-letter queue
+	// Pacing limits the records of a fetch by the member's rate of acknowledgements.
+	Pacing bool
+
+	// DeadLetterDefault is true if the dead letters go to the default topic of their source.
+	DeadLetterDefault    bool
+	DeadLetterTopic      string // empty if the group names no dead-letter topic
 	DeadLetterCopyRecord bool
 	DeadLetterAutoCreate bool   // errors.deadletterqueue.auto.create.topics.enable
 	DeadLetterPrefix     string // errors.deadletterqueue.topic.name.prefix
@@ -79,6 +84,10 @@ func ResolveGroup(l Layers) Group {
 	r := groupReader{&l}
 	policy := strings.ToLower(r.broker("group.consumer.migration.policy").Text)
 	reset, _ := parseOffsetReset(r.value("share.auto.offset.reset").Text)
+	// An empty topic name and a disabled creation apply to the default topic only if they are set explicitly.
+	named := l.effective(table.byGroup[deadLetterTopicName]).origin != OriginDefault
+	defaultLetters := !named && r.broker("moldau.share.dead.letters.enable").Bool
+	create := l.effective(table.byBroker["errors.deadletterqueue.auto.create.topics.enable"])
 	return Group{
 		Consumer: ConsumerGroup{
 			Membership:           r.membership("consumer"),
@@ -101,9 +110,11 @@ func ResolveGroup(l Layers) Group {
 			Ordered:                 r.value("moldau.share.order").Text == "key",
 			OrderHeader:             r.value("moldau.share.order.header").Text,
 			OrderWaitingMax:         r.int("moldau.share.order.waiting.max"),
+			Pacing:                  r.value("moldau.share.pacing.enable").Bool,
+			DeadLetterDefault:       defaultLetters,
 			DeadLetterTopic:         r.value(deadLetterTopicName).Text,
 			DeadLetterCopyRecord:    r.value("errors.deadletterqueue.copy.record.enable").Bool,
-			DeadLetterAutoCreate:    r.broker("errors.deadletterqueue.auto.create.topics.enable").Bool,
+			DeadLetterAutoCreate:    create.Bool || (defaultLetters && create.origin == OriginDefault),
 			DeadLetterPrefix:        r.broker("errors.deadletterqueue.topic.name.prefix").Text,
 		},
 		Streams: StreamsGroup{

@@ -4,7 +4,8 @@ package config
 func groupEntries() []Entry {
 	return []Entry{
 		{Name: "errors.deadletterqueue.auto.create.topics.enable", Type: Boolean, Scope: ScopeBroker, Default: value("false"), Dynamic: Cluster, Importance: Medium,
-			Doc: "Whether dead-letter topics for share groups are created automatically."},
+			Doc: "Whether the dead-letter topics that share groups name are created automatically. " +
+				"The default topics, TOPIC-share-dlq, are created unless this property is explicitly false."},
 		{Name: "errors.deadletterqueue.topic.name.prefix", Type: String, Scope: ScopeBroker, Default: value("dlq."), Dynamic: Cluster, Importance: Medium,
 			Doc: "The required prefix for the names of dead-letter topics."},
 		{Name: "group.consumer.assignment.interval.ms", Type: Int, Scope: ScopeBroker, Default: value("1000"), Valid: atLeast{0}, Dynamic: Cluster, Importance: Medium,

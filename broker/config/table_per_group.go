@@ -18,7 +18,12 @@ func perGroupEntries() []Entry {
 		{Name: "errors.deadletterqueue.copy.record.enable", Type: Boolean, Scope: ScopeGroup, Default: value("false"), Dynamic: Cluster, Importance: Medium,
 			Doc: "Whether a dead-letter record contains the key and value of the original record."},
 		{Name: "errors.deadletterqueue.topic.name", Type: String, Scope: ScopeGroup, Default: value(""), Dynamic: Cluster, Importance: Medium,
-			Doc: "The dead-letter topic of a share group. An empty name disables the dead-letter queue."},
+			Doc: "The dead-letter topic of a share group. If it is not set, moldau.share.dead.letters.enable applies. " +
+				"If it is set to an empty name, the group discards failed records."},
+		{Name: "moldau.share.dead.letters.enable", Type: Boolean, Scope: ScopeBroker, Default: value("true"),
+			Dynamic: Cluster, Importance: Medium,
+			Doc: "Whether a share group without errors.deadletterqueue.topic.name records the failed records of " +
+				"a topic in TOPIC-share-dlq. Otherwise it discards them, as in Kafka."},
 		{Name: "moldau.share.delay.header", Type: String, Scope: ScopeGroup, Default: value(""), Dynamic: Cluster, Importance: Low,
 			Doc: "The name of a record header that delays the record's first delivery to a share group. Its value is a Unix time in milliseconds, an RFC 3339 time, or a duration such as 90s after the record's timestamp. An empty name disables delays."},
 		{Name: "moldau.share.order", Type: String, Scope: ScopeGroup, Default: value("none"),
@@ -33,6 +38,13 @@ func perGroupEntries() []Entry {
 			Valid: between{1, 10_000}, Dynamic: Cluster, Importance: Low,
 			Doc: "The number of records of one partition that may wait for earlier records of their keys. " +
 				"At this limit, the partition delivers no later records until a blocking record is complete."},
+		{Name: "moldau.share.pacing.enable", Type: Boolean, Scope: ScopeGroup, Default: value("true"),
+			Dynamic: Cluster, Importance: Medium, Synonyms: []Synonym{{"moldau.group.share.pacing.enable", 1}},
+			Doc: "Whether a member of a share group starts with one record per fetch, and receives more " +
+				"according to its rate of acknowledgements. Otherwise it receives whole batches, as in Kafka."},
+		{Name: "moldau.group.share.pacing.enable", Type: Boolean, Scope: ScopeBroker, Default: value("true"),
+			Dynamic: Cluster, Importance: Medium,
+			Doc: "The default of the group property moldau.share.pacing.enable."},
 		{Name: "moldau.share.redelivery.backoff.max.ms", Type: Int, Scope: ScopeGroup, Default: value("300000"), Valid: atLeast{0}, Dynamic: Cluster, Importance: Low,
 			Doc: "The limit up to which moldau.share.redelivery.backoff.ms doubles."},
 		{Name: "moldau.share.redelivery.backoff.ms", Type: Int, Scope: ScopeGroup, Default: value("0"), Valid: atLeast{0}, Dynamic: Cluster, Importance: Low,

@@ -27,7 +27,7 @@ func inFlight(g *watch.Group) *shareapi.InFlight {
 	return &sum
 }
 
-// queue returns the configuration of a share group, and the state of its dead-letter topic.
+// queue returns the configuration of a share group, and the number of records in its dead-letter topics.
 func queue(r *request) (any, error) {
 	g, p, err := r.group()
 	if err != nil {
@@ -37,9 +37,17 @@ func queue(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := map[string]any{"configs": configs}
-	if t := p.Topics[configs["errors.deadletterqueue.topic.name"]]; t != nil {
-		result["deadLetters"] = knownRecords(t)
+	names := []string{configs["errors.deadletterqueue.topic.name"]}
+	if names[0] == "" {
+		for o := range g.Offsets.All() {
+			names = append(names, shareapi.DeadLetterTopic(o.Topic))
+		}
 	}
-	return result, nil
+	letters := map[string]int64{}
+	for _, name := range names {
+		if t := p.Topics[name]; t != nil {
+			letters[name] = knownRecords(t)
+		}
+	}
+	return map[string]any{"configs": configs, "deadLetters": letters}, nil
 }

@@ -65,6 +65,7 @@ func (l *ledger) fill(topic, flags string) {
 func (l *ledger) holdQueue() {
 	l.fill("jobs", "")
 	l.cli("config alter group " + queueName + " -c share.auto.offset.reset=earliest")
+	l.cli("config alter group " + queueName + " -c moldau.share.pacing.enable=false") // one fetch acquires two records
 	l.cli("consume jobs --share -n 1 --ack release --group " + queueName) // initializes the share partition
 	topics, err := l.admin.ListTopics(l.Context(), "jobs")
 	l.must(err)

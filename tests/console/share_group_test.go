@@ -55,6 +55,15 @@ func TestShareGroupInTools(t *testing.T) {
 	}
 	await(`"type":"share"`)
 	await(`"members":[]`)
+	moldau("", "consume jobs --share --group workers -n 1 --ack reject", "c\n")
+	for path, want := range map[string]string{
+		"/queue?name=workers": `"deadLetters":{"jobs-share-dlq":1}`, "/flow": `"to":"topic:jobs-share-dlq"`,
+	} {
+		wait.For(t, time.Minute, func() error {
+			_, got := call(t, console, "GET", path, "")
+			return wait.Expect(strings.Contains(got, want), "got %s, want %s", got, want)
+		})
+	}
 	change("POST", "/group/offsets?name=workers", `{"to":"offset","offset":4}`)
 	await(`"committed":4,"end":5,"lag":1`)
 	change("DELETE", "/group/offsets?name=workers&topic=jobs", "")

@@ -232,6 +232,30 @@ func TestTenantStorageLimitHoldsDeadLetters(t *testing.T) {
 	wait.True(t, waitTimeout, "the dead letter is written", func() bool { return strings.Contains(n.Log(), "dead-letters-resumed") })
 }
 
+// The default dead-letter topic belongs to the tenant of its source, and follows the tenant's policy.
+func TestTenantRedrivesDefaultDeadLetters(t *testing.T) {
+	t.Parallel()
+	n := startSharedNode(t)
+	n.succeeds("root", `tenant create shop --prefix shop. --member alice --topic-pattern shop\.[a-z-]+ `+
+		"--topic-retention 1h..2d --topic-partitions 2..")
+	n.succeeds("alice", "topic create shop.jobs --partitions 2 --config retention.ms=3600000")
+	job := &kgo.Record{Topic: "shop.jobs", Value: []byte("secret")}
+	if err := n.client("alice").ProduceSync(t.Context(), job).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	n.succeeds("alice", "consume shop.jobs --share --group shop.workers -n 1 --ack reject")
+	wait.True(t, waitTimeout, "the topic", func() bool {
+		return strings.Contains(n.succeeds("alice", "topic list"), "shop.jobs-share-dlq")
+	})
+	if letter := n.succeeds("alice", "consume shop.jobs-share-dlq -n 1"); strings.Contains(letter, "secret") {
+		t.Errorf("the dead letter has the record's content: %s", letter)
+	}
+	n.succeeds("alice", "topic redrive shop.jobs-share-dlq")
+	if got := n.succeeds("alice", "consume shop.jobs --share --group shop.workers -n 1"); !strings.Contains(got, "secret") {
+		t.Errorf("after the redrive: %s", got)
+	}
+}
+
 func TestTenantConnectionLimit(t *testing.T) {
 	t.Parallel()
 	n := startSharedNode(t)

@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // This file connects the Handler to the service for share consumers (KIP-932).
@@ -175,12 +176,14 @@ func (s shareHost) StateTopic(create bool) (*metaimage.Topic, string) {
 	return s.h.cfg.Manager.Image().TopicByName(state.TopicName), "the topic " + state.TopicName + " does not exist yet"
 }
 
-func (s shareHost) CreateTopic(name, property, value string) error {
+func (s shareHost) TopicPolicy(name string) tenant.Policy {
+	return s.h.tenants.Tenants.At(s.h.cfg.Manager.Image()).Policy(name)
+}
+
+func (s shareHost) CreateTopic(topic kmsg.CreateTopicsRequestTopic) error {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version, req.TimeoutMillis = 7, createTimeoutMillis
-	req.Topics = []kmsg.CreateTopicsRequestTopic{{
-		Topic: name, NumPartitions: -1, ReplicationFactor: -1, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: property, Value: &value}},
-	}}
+	req.Topics = []kmsg.CreateTopicsRequestTopic{topic}
 	for _, t := range s.h.forward(req).(*kmsg.CreateTopicsResponse).Topics {
 		if code := kafka.ErrorCode(t.ErrorCode); code != kafka.ErrNone && code != kafka.ErrTopicAlreadyExists {
 			return errors.New(code.Name() + ": " + deref(t.ErrorMessage))

@@ -119,7 +119,10 @@ func TestDurabilityStays(t *testing.T) {
 }
 
 func TestMorePartitionsLoseState(t *testing.T) {
-	for name, loses := range map[string]bool{"__consumer_offsets": true, "_schemas": true, "app-store-changelog": true, "orders": false} {
+	for name, loses := range map[string]bool{
+		"__consumer_offsets": true, "_schemas": true, "app-store-changelog": true, "jobs-share-dlq": true,
+		"orders": false,
+	} {
 		have := &observed{topics: map[string]*topicState{name: {partitions: 1}}}
 		if got := planText(t, "Topic", "name: "+name, "partitions: 50", have); strings.Contains(got, `"loss"`) != loses {
 			t.Errorf("%s: %s", name, got)

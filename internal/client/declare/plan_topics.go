@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/declare/resource"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 func (p *planner) planTopics() {
@@ -129,6 +130,8 @@ func probableOwner(name string, t *topicState) string {
 		return "a mirror manages it"
 	case has(strings.HasSuffix, "-changelog", "-repartition", "-subscription-registration-topic", "-subscription-response-topic"):
 		return "it seems to belong to a Streams application"
+	case has(strings.HasSuffix, shareapi.DeadLetterSuffix):
+		return "it holds the dead letters of share groups"
 	case has(strings.HasSuffix, ".internal", ".heartbeats") || name == "heartbeats":
 		return "it seems to belong to MirrorMaker"
 	case compacted && has(strings.Contains, "config", "offset", "status"), has(strings.Contains, "schema-history", "schemahistory", "schema-changes", "dbhistory"):

@@ -53,6 +53,7 @@ func (s *Service) apply(ss *Session, set *settings, list []Acks) {
 			a.p = p
 		}
 	}
+	s.reportAcks(ss, set, list)
 }
 
 // flush requests the writes of applied acknowledgements.

@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coordinator/share/window"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
@@ -52,7 +50,7 @@ func (p *partition) forward(letters []window.DeadLetter) {
 			if err != nil {
 				if pause >= retryMax { // earlier failures are usually leader changes
 					failed = true
-					p.s.cfg.Events.Emit(DeadLetterFailed{p.place(), set.DeadLetterTopic, err})
+					p.s.cfg.Events.Emit(DeadLetterFailed{p.place(), p.deadLetterName(set), err})
 				}
 				p.s.cfg.Clock.Sleep(pause, p.s.cfg.Stop)
 				pause = retry.Between(retryMin, deadLetterRetryMax).Next(pause)
@@ -91,7 +89,7 @@ func (p *partition) forwardSome(set *settings, letters []window.DeadLetter) (las
 	if !set.rules.DeadLetters {
 		return letters[len(letters)-1].Last, 0, nil
 	}
-	topic, limit, err := p.s.deadLetterTopic(set)
+	topic, limit, err := p.deadLetterTopic(set)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -105,31 +103,6 @@ func (p *partition) forwardSome(set *settings, letters []window.DeadLetter) (las
 		return 0, 0, err
 	}
 	return b.last, written, p.s.produce(topic, p.key.Partition%int32(topic.NumPartitions()), raw)
-}
-
-// deadLetterTopic returns a group's dead-letter topic and its maximum batch size. A principal that
-// may configure a group must not be able to write to arbitrary topics, so the topic must have the
-// broker's prefix and must allow dead letters.
-func (s *Service) deadLetterTopic(set *settings) (*metaimage.Topic, int, error) {
-	name := set.DeadLetterTopic
-	if !strings.HasPrefix(name, set.DeadLetterPrefix) || strings.HasPrefix(name, "__") {
-		return nil, 0, fmt.Errorf("the name must start with %q (errors.deadletterqueue.topic.name.prefix) and must not start with \"__\"", set.DeadLetterPrefix)
-	}
-	if s.cfg.Manager.Image().TopicByName(name) == nil && set.DeadLetterAutoCreate {
-		if err := s.cfg.Host.CreateTopic(name, deadLetterProperty, "true"); err != nil {
-			return nil, 0, fmt.Errorf("cannot create the topic: %w", err)
-		}
-	}
-	img := s.cfg.Manager.Image()
-	topic := img.TopicByName(name)
-	if topic == nil {
-		return nil, 0, errors.New("the topic does not exist: create it with " + deadLetterProperty + "=true")
-	}
-	c := config.ResolveTopic(s.cfg.Layers(img, name))
-	if !c.DeadLetterQueue {
-		return nil, 0, errors.New("the topic does not accept dead letters: set " + deadLetterProperty + "=true on it")
-	}
-	return topic, c.MaxMessageBytes, nil
 }
 
 // produce appends a batch to a partition and waits for all in-sync replicas.

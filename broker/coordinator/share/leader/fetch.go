@@ -68,6 +68,7 @@ type fetch struct {
 	ss    *Session
 	set   *settings
 	parts []part
+	limit int64 // of the member, in records
 	// watches holds the messages to the shards in the current round.
 	watches []*shard.Fetch
 	wait    *shard.FetchWait
@@ -84,10 +85,12 @@ func (s *Service) Fetch(ss *Session, r *Fetch) (results []Fetched) {
 	f := &fetch{Fetch: r, s: s, ss: ss, set: s.settingsOf(ss.member.group)}
 	s.apply(ss, f.set, r.Acks)
 	if r.MaxRecords > 0 && r.MaxBytes > 0 {
+		f.limitRecords()
 		f.begin()
 		f.gather()
 	}
 	f.confirm()
+	f.reportDelivery()
 	for i := range f.parts {
 		pt := &f.parts[i]
 		if pt.Code == kafka.ErrNone && !pt.loaded {

@@ -111,7 +111,7 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 	pt.p.change(f.set, func(w *window.Window, now window.Now) {
 		if !f.ss.closed.Load() {
 			demand := window.Demand{Member: f.ss.member.id, MaxRecords: records, BatchSize: f.BatchSize, Exact: f.Exact}
-			pt.Acquired = w.Acquire(demand, &sc.found, &f.set.rules, now)
+			pt.Acquired = w.Acquire(f.paced(demand, &sc.found), &sc.found, &f.set.rules, now)
 			pt.p.totals.Acquired += count(pt.Acquired)
 		}
 		next := w.Wanted(nil, 1, &f.set.rules)

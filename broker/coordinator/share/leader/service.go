@@ -37,6 +37,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/responsemem"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // Host is the part of a broker that a Service uses. Its methods may block, except for Send.
@@ -55,8 +56,10 @@ type Host interface {
 	// StateTopic returns __share_group_state. It creates the topic if create is true. If the topic
 	// is missing, it returns nil and the reason.
 	StateTopic(create bool) (*metaimage.Topic, string)
-	// CreateTopic creates a topic with the broker's defaults and one property.
-	CreateTopic(name, property, value string) error
+	// CreateTopic creates a topic, unless it exists.
+	CreateTopic(t kmsg.CreateTopicsRequestTopic) error
+	// TopicPolicy returns the policy that applies to a topic name.
+	TopicPolicy(name string) tenant.Policy
 	// Send sends a request to a broker. done receives the response, or nil.
 	Send(to int32, req kmsg.Request, done func(kmsg.Response))
 }
@@ -127,9 +130,10 @@ func (s *Service) settingsOf(group string) *settings {
 	s.mu.Lock()
 	c := &s.configs.Of(img, group).Share
 	s.mu.Unlock()
+	letters := c.DeadLetterDefault || (c.DeadLetterTopic != "" && groupconfig.DeadLettersEnabled(img))
 	return &settings{c, window.Rules{
 		LockDuration: c.RecordLockDuration, DeliveryLimit: int16(c.DeliveryCountLimit), LocksMax: int64(c.PartitionMaxRecordLocks),
-		Renew: c.RenewAcknowledge, DeadLetters: c.DeadLetterTopic != "" && groupconfig.DeadLettersEnabled(img),
+		Renew: c.RenewAcknowledge, DeadLetters: letters,
 		Backoff: c.RedeliveryBackoff, BackoffMax: c.RedeliveryBackoffMax,
 		Order: window.OrderRules{Enabled: c.Ordered, Header: c.OrderHeader, WaitingMax: int64(c.OrderWaitingMax)},
 	}}

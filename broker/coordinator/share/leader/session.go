@@ -29,6 +29,7 @@ type Session struct {
 	member member
 	wake   chan struct{} // signaled when a waiting fetch should try again
 	closed atomic.Bool
+	pacing pacing
 
 	// Service.mu guards the rest.
 	conn    any

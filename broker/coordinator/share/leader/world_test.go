@@ -26,6 +26,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // jobs is the partition that the group "g" consumes.
@@ -49,7 +50,7 @@ type world struct {
 }
 
 // run runs a test in virtual time. The group starts at the earliest offset, unless its properties
-// override that.
+// override that. Pacing and the default dead-letter topic are disabled.
 func run(t *testing.T, properties config.Map, test func(*world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -84,6 +85,9 @@ func run(t *testing.T, properties config.Map, test func(*world)) {
 		w.createTopic("jobs", 1)
 		w.createTopic(state.TopicName, 2)
 		w.configure(metaimage.ResourceGroup, "g", config.Map{"share.auto.offset.reset": "earliest"})
+		w.configure(metaimage.ResourceBroker, "", config.Map{
+			"moldau.share.dead.letters.enable": "false", "moldau.group.share.pacing.enable": "false",
+		})
 		w.configure(metaimage.ResourceGroup, "g", properties)
 		w.coordinator.SetMaxMessageBytes(1 << 20)
 		w.coordinate(kmsg.InitializeShareGroupState, state.Snapshot{StateEpoch: 1, Start: state.None})
@@ -250,8 +254,10 @@ func (w *world) StateTopic(bool) (*metaimage.Topic, string) {
 	return w.manager.Image().TopicByName(state.TopicName), ""
 }
 
-func (w *world) CreateTopic(name, _, _ string) error {
-	w.t.Errorf("topic %s was created automatically", name)
+func (w *world) TopicPolicy(string) tenant.Policy { return tenant.Policy{} }
+
+func (w *world) CreateTopic(t kmsg.CreateTopicsRequestTopic) error {
+	w.t.Errorf("topic %s was created automatically", t.Topic)
 	return kafka.ErrPolicyViolation
 }
 

@@ -19,7 +19,7 @@ export async function loadQueue(c, name) {
   try {
     return await c.get('/queue?name=' + encodeURIComponent(name));
   } catch (err) {
-    return { configs: {}, error: errorMessage(err) };
+    return { configs: {}, deadLetters: {}, error: errorMessage(err) };
   }
 }
 
@@ -27,15 +27,18 @@ export async function loadQueue(c, name) {
 export function queueSummary(c, { inFlight, members }, { configs, deadLetters, error }) {
   const lockMs = configs['share.record.lock.duration.ms'], limit = configs['share.delivery.count.limit'], topic = configs['errors.deadletterqueue.topic.name'];
   const locked = lockMs ? `locked for up to ${exactDuration(Number(lockMs))}` : 'locked by members';
+  const letters = Object.entries(deadLetters);
+  const unwritten = inFlight?.archiving ? `; ${number(inFlight.archiving)} not written yet` : null;
   return [
     error ? h('p', { class: 'note wrap' }, `Cannot show the configuration: ${error}`) : null,
-    topic && deadLetters === undefined ? h('p', { class: 'note wrap' }, `The dead-letter topic ${topic} does not exist yet, or you are not authorized to describe it.`) : null,
+    topic && !letters.length ? h('p', { class: 'note wrap' },
+      `The dead-letter topic ${topic} does not exist yet, or you are not authorized to describe it.`) : null,
     h('div', { class: 'grid' },
       figure('In flight', number(inFlight?.acquired ?? -1), inFlight ? locked : 'not reported by all leaders'),
       members.length ? figure('Delayed', number(inFlight?.delayed ?? -1), 'waiting for their delivery time') : null,
       limit ? figure('Delivery limit', limit, 'attempts for each message') : null,
-      topic ? figure('Dead letters', number(deadLetters ?? -1), ['in ', topicLink(c, topic), inFlight?.archiving ? `; ${number(inFlight.archiving)} not written yet` : null]) : null,
-      topic || error ? null : figure('Dead letters', 'off', 'rejected messages are skipped')),
+      letters.map(([name, n]) => figure('Dead letters', number(n), ['in ', topicLink(c, name), unwritten])),
+      letters.length || error ? null : figure('Dead letters', 'none', ['no dead-letter topic is visible', unwritten])),
   ];
 }
 

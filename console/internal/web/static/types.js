@@ -204,7 +204,12 @@
 /** @typedef {{processId: string, endpoint?: string, active: string[], standby: string[], warmup: string[]}} Tasks */
 /** @typedef {{topic: string, partition: number, committed: number, end: number, lag: number, behind: TimeLag, member?: string, unknown?: boolean, inFlight?: InFlight}} GroupOffset */
 /** @typedef {{acquired: number, delayed: number, archiving: number}} InFlight */
-/** @typedef {{configs: Partial<Record<string, string>>, deadLetters?: number, error?: string}} Queue */
+/**
+ * @typedef {object} Queue
+ * @property {Partial<Record<string, string>>} configs
+ * @property {Record<string, number>} deadLetters The number of records, by topic.
+ * @property {string} [error]
+ */
 /** @typedef {{id: string, sources?: string[], repartitionSources?: string[], repartitionSinks?: string[], changelogs?: string[]}} Subtopology */
 
 /**

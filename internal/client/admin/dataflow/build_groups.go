@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 func (b builder) addGroups() {
@@ -73,6 +75,10 @@ func (b builder) connectGroup(n *Node, g Group, state []string) {
 		removed := n.Kind == KindSink && n.Incomplete == "" && b.edges[Edge{From: TopicID(topic), To: n.ID, Role: Reads}] == nil
 		if !removed {
 			connect(Reads, topic, g.Lags[topic])
+		}
+		letters := shareapi.DeadLetterTopic(topic)
+		if g.kind == KindShare && b.facts.deadLetters[g.Name] == "" && b.exists(letters) {
+			connect(DeadLetters, letters, nil)
 		}
 	}
 	connect(DeadLetters, b.facts.deadLetters[g.Name], nil)

@@ -45,6 +45,8 @@ type queueRules struct {
 	committed        bool          // share.isolation.level=read_committed
 	delays, renewals bool
 	letters, copies  bool
+	// unnamed is set if the group names no dead-letter topic, so that the broker creates the default one.
+	unnamed bool
 }
 
 // episode is the life of one queue.
@@ -77,6 +79,7 @@ func (q Queuer) Run(env *actor.Env) {
 			delays: draw.IntN(2) == 0, renewals: draw.IntN(4) > 0, letters: draw.IntN(3) > 0, copies: draw.IntN(3) > 0,
 		}}
 		e.sips = draw.IntN(3) == 0
+		e.unnamed = e.letters && n%3 == 1
 		for i := range e.members {
 			e.members[i] = queueMember{id: fmt.Sprint("m", i), Client: actor.NewClient(env, q.Timeout)}
 		}
@@ -199,7 +202,9 @@ func (e *episode) configure(reset string) bool {
 	set(true, "moldau.share.redelivery.backoff.max.ms", 2*e.backoff.Milliseconds())
 	set(!e.committed, "share.isolation.level", "read_uncommitted")
 	set(e.delays, "moldau.share.delay.header", delayHeader)
-	set(e.letters, "errors.deadletterqueue.topic.name", "dlq."+e.name)
+	set(e.letters && !e.unnamed, "errors.deadletterqueue.topic.name", e.lettersTopic())
+	set(!e.letters, "errors.deadletterqueue.topic.name", "")
+	set(e.Env.Rand.IntN(2) == 0, "moldau.share.pacing.enable", false)
 	set(e.copies, "errors.deadletterqueue.copy.record.enable", true)
 	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	resp, ok := e.request(actor.AnyNode, req).(*kmsg.IncrementalAlterConfigsResponse)

@@ -20,13 +20,20 @@ const (
 	letterPrefix = "__dlq.errors."
 )
 
+func (e *episode) lettersTopic() string {
+	if e.unnamed {
+		return e.name + "-share-dlq"
+	}
+	return "dlq." + e.name
+}
+
 // createLetters creates the dead-letter topic, if the group needs it and it does not exist.
 func (e *episode) createLetters() {
-	if !e.letters || e.lettersAt != actor.AnyNode || !e.running() {
+	if !e.letters || e.unnamed || e.lettersAt != actor.AnyNode || !e.running() {
 		return
 	}
 	first := e.Env.Rand.IntN(len(e.Nodes))
-	if _, ok := e.create("dlq."+e.name, first,
+	if _, ok := e.create(e.lettersTopic(), first,
 		kmsg.CreateTopicsRequestTopicConfig{Name: "errors.deadletterqueue.group.enable", Value: new("true")},
 		kmsg.CreateTopicsRequestTopicConfig{Name: "max.message.bytes", Value: new(fmt.Sprint(letterBytes))},
 	); ok {
@@ -63,7 +70,7 @@ func (e *episode) checkLetters() {
 
 // checkLetter compares a dead letter with its record.
 func (e *episode) checkLetter(partition int, r queued, letter *records.Record) {
-	copied, fits := letter.Value != nil, len(r.Value) < letterBytes
+	copied, fits := letter.Value != nil, len(r.Value) < letterBytes || e.unnamed
 	e.expect(r.discarded && (!r.marker || r.deleted), "%+v has a dead letter", r)
 	e.expect(copied == (e.copies && fits) || r.deleted && !copied, "the dead letter of %+v has the value %q", r, letter.Value)
 	e.expect(!copied || bytes.Equal(letter.Key, r.Key) && bytes.Equal(letter.Value, r.Value), "the dead letter of %+v is not a copy", r)
@@ -86,14 +93,30 @@ func (e *episode) checkLetter(partition int, r queued, letter *records.Record) {
 	e.expect(ok && (r.deleted || (note != "") == (e.copies && !fits)), "a dead letter has the headers %q instead of %q", &got, &want)
 }
 
-// readLetters returns the records in a partition of the dead-letter topic.
+// readLetters returns the dead letters of a partition.
 func (e *episode) readLetters(partition int32) (letters []records.Record) {
+	if !e.unnamed {
+		return e.fetchLetters(e.lettersAt, partition)
+	}
+	for _, node := range e.Nodes { // the default topic has one partition, on any broker
+		letters = append(letters, e.fetchLetters(node, 0)...)
+	}
+	return slices.DeleteFunc(letters, func(r records.Record) bool {
+		return !slices.ContainsFunc(r.Headers, func(h kmsg.Header) bool {
+			return h.Key == letterPrefix+"partition" && string(h.Value) == fmt.Sprint(partition)
+		})
+	})
+}
+
+// fetchLetters returns the records that a broker has in a partition of the dead-letter topic.
+func (e *episode) fetchLetters(node, partition int32) (letters []records.Record) {
 	for e.running() {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, int64(len(letters)), 1<<20
 		req := kmsg.NewPtrFetchRequest()
-		req.Version, req.Topics = 11, []kmsg.FetchRequestTopic{{Topic: "dlq." + e.name, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-		resp, ok := e.request(e.lettersAt, req).(*kmsg.FetchResponse)
+		req.Version = 11
+		req.Topics = []kmsg.FetchRequestTopic{{Topic: e.lettersTopic(), Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+		resp, ok := e.request(node, req).(*kmsg.FetchResponse)
 		if !ok || resp.Topics[0].Partitions[0].ErrorCode != 0 { // an unused topic may be too new
 			break
 		}

@@ -1,0 +1,44 @@
+package leader
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/coordinator/share/window"
+	"github.com/moldau/moldau/broker/kafka"
+)
+
+// accept accepts a range of offsets after the given time of work.
+func (w *world) accept(ss *Session, first, last int, work time.Duration) {
+	w.t.Helper()
+	w.pass(work)
+	w.wantAck(ss, acks(int64(first), slices.Repeat([]int8{window.Accept}, last-first+1)...), kafka.ErrNone)
+}
+
+// Members share one batch, each according to its own rate. The limit also applies if the member
+// asks for fewer records, which would otherwise get it the rest of the batch.
+func TestPacingSplitsBatch(t *testing.T) {
+	run(t, config.Map{"moldau.share.pacing.enable": "true"}, func(w *world) {
+		slow, fast := w.open("slow"), w.open("fast")
+		two := func(f *Fetch) { f.MaxRecords, f.BatchSize = 2, 2 }
+		w.produce(make([]string, 30)...)
+		w.wantFetch(slow, "0-0#1")
+		w.accept(slow, 0, 0, 5*time.Second)
+		w.wantFetch(slow, "1-3#1")
+		w.wantFetch(fast, "4-4#1")
+		w.accept(fast, 4, 4, time.Millisecond)
+		w.wantFetch(fast, "5-8#1", two)
+		w.accept(fast, 5, 8, time.Millisecond)
+		w.wantFetch(fast, "9-10#1", two, func(f *Fetch) { f.Exact = true })
+		w.accept(fast, 9, 10, time.Millisecond)
+		w.wantFetch(fast, "11-26#1", two)
+		w.accept(fast, 11, 26, time.Millisecond)
+		w.produce(make([]string, 30)...)
+		w.wantFetch(fast, "27-29#1", two) // within its limit, a member gets the rest of a batch
+
+		w.pass(time.Minute)
+		w.wantFetch(slow, "1-1#2") // its locks have expired
+	})
+}
