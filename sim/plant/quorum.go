@@ -98,7 +98,7 @@ func quorum() []Plant {
 			Edits: []Edit{
 				{"broker/cluster/raftmeta/serverid.go", "ServerID", `"-" + directory.String()`, `"-" + kafka.DirLost.String()`},
 				{"broker/cluster/raftmeta/discovery.go", "Lobby.reply", "p.to == l.cfg.Self &&", "p.to.Node == l.cfg.Self.Node &&"},
-				{"broker/cluster/raftmeta/transport.go", "streamLayer.accept", "p.to != s.cfg.Self {", "p.to.Node != s.cfg.Self.Node {"},
+				{"broker/cluster/raftmeta/streams.go", "streamLayer.accept", "p.to != s.cfg.Self {", "p.to.Node != s.cfg.Self.Node {"},
 			},
 		},
 		{
