@@ -22,21 +22,25 @@ import (
 const (
 	// chunkBytes is the amount of data that is encrypted and sent in one system call. It spans several
 	// TLS records.
-	chunkBytes = 64 << 10
+	chunkBytes = 128 << 10
 	// smallChunkBytes replaces chunkBytes while other connections hold all memory for chunks. A peer that does not
 	// read keeps its chunk and the encrypted copy.
 	smallChunkBytes = 4 << 10
+	// recordBytes is the most data that one TLS record holds.
+	recordBytes = 16 << 10
+	// sealedBytes is the size of an encrypted chunk, with room for the overhead of its records.
+	sealedBytes = chunkBytes + 8<<10
 )
 
 // Layer wraps connections in TLS. They share its buffer pool.
 type Layer struct {
-	chunks sync.Pool
+	sealed sync.Pool    // of *[sealedBytes]byte
 	free   atomic.Int64 // the number of large chunks that may still be sent at the same time
 }
 
 // New returns a Layer whose connections hold at most memoryBytes in large chunks.
 func New(memoryBytes int64) *Layer {
-	l := &Layer{chunks: sync.Pool{New: func() any { return new([chunkBytes]byte) }}}
+	l := &Layer{sealed: sync.Pool{New: func() any { return new([sealedBytes]byte) }}}
 	l.free.Store(memoryBytes / (2 * chunkBytes))
 	return l
 }
@@ -110,7 +114,13 @@ func (c *Conn) Write(p []byte) (done int, err error) {
 
 // write encrypts at most one chunk, and sends its records together.
 func (c *Conn) write(p []byte) (int, error) {
-	c.raw.gather()
+	if len(p) <= recordBytes {
+		n, err := c.tls.Write(p)
+		return n, plain(err)
+	}
+	sealed := c.layer.sealed.Get().(*[sealedBytes]byte)
+	defer c.layer.sealed.Put(sealed)
+	c.raw.gather(sealed[:0])
 	n, err := c.tls.Write(p)
 	if sent := c.raw.flush(); err == nil {
 		err = sent
@@ -132,12 +142,13 @@ func (c *Conn) WriteVec(bufs [][]byte) (done int64, err error) {
 	return done, nil
 }
 
-// SendFile implements transport.Conn. It copies the data, which must be read in order to be
-// encrypted.
+// SendFile implements transport.Conn. It copies the data, which must be read in order to be encrypted. A
+// caller with a buffer of its own needs fewer system calls with Write.
 func (c *Conn) SendFile(f vfs.File, off, n int64) (done int64, err error) {
+	buffer := make([]byte, min(n, smallChunkBytes))
 	for done < n && err == nil {
 		var written int
-		written, err = c.sendChunk(f, off+done, n-done)
+		written, err = c.sendPart(f, off+done, buffer[:min(n-done, smallChunkBytes)])
 		done += int64(written)
 	}
 	if err != nil {
@@ -146,24 +157,14 @@ func (c *Conn) SendFile(f vfs.File, off, n int64) (done int64, err error) {
 	return done, nil
 }
 
-// sendChunk sends the first chunk of n bytes of a file.
-func (c *Conn) sendChunk(f vfs.File, off, n int64) (written int, err error) {
-	size := c.layer.chunkFor(n)
-	defer c.layer.sent(size)
-	var part []byte
-	if size > smallChunkBytes {
-		chunk := c.layer.chunks.Get().(*[chunkBytes]byte)
-		defer c.layer.chunks.Put(chunk)
-		part = chunk[:size]
-	} else {
-		part = make([]byte, size)
-	}
+// sendPart reads a range of a file into part, and sends it.
+func (c *Conn) sendPart(f vfs.File, off int64, part []byte) (written int, err error) {
 	read, err := f.ReadAt(part, off)
 	if err != nil && err != io.EOF {
 		return 0, fmt.Errorf("%w: %w", transport.ErrUnread, err)
 	}
-	written, err = c.write(part[:read])
-	if err == nil && read < size {
+	written, err = c.Write(part[:read])
+	if err == nil && read < len(part) {
 		err = transport.ErrShortFile
 	}
 	return written, err
@@ -200,9 +201,9 @@ type stream struct {
 	transport.Conn
 	// writing is held while records are sent, because the reader may also write in response to a
 	// key update.
-	writing   longlock.Lock
-	gathering bool // during one Write, whose records are sent together
-	gathered  []byte
+	writing longlock.Lock
+	// gathered holds the records of one Write, which are sent together. It is nil at other times.
+	gathered []byte
 }
 
 // temporaryError marks a timeout as temporary, so that crypto/tls allows another read.
@@ -223,33 +224,29 @@ func (s *stream) Read(p []byte) (int, error) {
 func (s *stream) Write(p []byte) (int, error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	if s.gathering {
+	if s.gathered != nil {
 		s.gathered = append(s.gathered, p...)
 		return len(p), nil
 	}
 	return s.Conn.Write(p)
 }
 
-func (s *stream) gather() {
+// gather makes the following writes append to buffer, until flush.
+func (s *stream) gather(buffer []byte) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	s.gathering = true
+	s.gathered = buffer
 }
-
-// gatheredKept is the buffer capacity that a connection keeps between writes.
-const gatheredKept = 4 << 10
 
 func (s *stream) flush() error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	s.gathering = false
-	if len(s.gathered) == 0 {
+	records := s.gathered
+	s.gathered = nil
+	if len(records) == 0 {
 		return nil
 	}
-	_, err := s.Conn.Write(s.gathered)
-	if s.gathered = s.gathered[:0]; cap(s.gathered) > gatheredKept {
-		s.gathered = nil
-	}
+	_, err := s.Conn.Write(records)
 	return err
 }
 
@@ -266,8 +263,7 @@ func (s *stream) SetWriteDeadline(time.Time) error { return nil }
 
 // plain removes the temporaryError wrapper from an error.
 func plain(err error) error {
-	var a temporaryError
-	if errors.As(err, &a) {
+	if a, ok := errors.AsType[temporaryError](err); ok {
 		return a.error
 	}
 	return err

@@ -84,3 +84,51 @@ func TestChunksShrinkWhenTheirMemoryIsInUse(t *testing.T) {
 		}
 	}
 }
+
+// sink discards writes once the handshake is complete.
+type sink struct {
+	transport.Conn
+	discards bool
+	writes   int
+}
+
+func (s *sink) Write(p []byte) (int, error) {
+	if !s.discards {
+		return s.Conn.Write(p)
+	}
+	s.writes++
+	return len(p), nil
+}
+
+func TestAWriteIsOneCallAndKeepsNoMemory(t *testing.T) {
+	certified := httptest.NewTLSServer(nil)
+	certified.Close()
+	network := memnet.New(sysclock.New())
+	listener, err := network.Listen("node:1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	go func() {
+		dialed, _ := network.Dial("node:1", 0, nil)
+		_, _ = New(0).Client(dialed, &tls.Config{InsecureSkipVerify: true}).Handshake(time.Minute) // the server reports a failure
+	}()
+	accepted, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	raw := &sink{Conn: accepted}
+	config := &tls.Config{Certificates: certified.TLS.Certificates, DynamicRecordSizingDisabled: true}
+	server := New(1<<20).Server(raw, config)
+	defer server.Close()
+	if _, err := server.Handshake(time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	raw.discards = true
+	for _, size := range []int{100, recordBytes, recordBytes + 1, chunkBytes} {
+		raw.writes = 0
+		if _, err := server.Write(make([]byte, size)); err != nil || raw.writes != 1 || server.raw.gathered != nil {
+			t.Errorf("%d bytes: %d calls, %d bytes kept, %v", size, raw.writes, cap(server.raw.gathered), err)
+		}
+	}
+}

@@ -132,8 +132,8 @@ func (g *gatherer) copyBytes(b []byte) error {
 // addFile adds a range of a file to the response. last is set if no bytes follow the range. addFile
 // calls unread if the file cannot be read.
 func (g *gatherer) addFile(c Chunk, last bool, unread func(at int64, err error)) error {
-	least := int64(math.MaxInt64) // without a descriptor, SendFile would copy too, in separate writes
-	if _, ok := c.File.(vfs.Descriptor); ok {
+	least := int64(math.MaxInt64) // with TLS or without a descriptor, SendFile would copy too, in separate writes
+	if _, ok := c.File.(vfs.Descriptor); ok && !encrypts(g.to) {
 		least = sendFileBytesMin
 	}
 	if c.N >= bound.Of("server.sendfile-bytes", least, 1, 1024) {
@@ -165,6 +165,15 @@ func (g *gatherer) addFile(c Chunk, last bool, unread func(at int64, err error))
 		}
 	}
 	return nil
+}
+
+// encrypts reports whether a sender may use TLS.
+func encrypts(to sender) bool {
+	o, ok := to.(outgoing)
+	if ok {
+		_, ok = o.c.tc.(Entering)
+	}
+	return ok
 }
 
 // reserve returns the next 1 to n bytes of the buffer, which the caller must fill.
