@@ -31,14 +31,13 @@ func (s *session) defaults(ctx context.Context) (failed error) {
 	drivers := s.drivers
 	var jvm *load.JVM
 	if slices.Contains(s.only, partDefaults) && slices.Contains(drivers, string(load.Java)) && len(s.traffic) > 0 {
-		tools, err := peer.FindTools(s.root)
-		if err != nil {
-			fmt.Fprintf(s.table, "\nSKIPPED: the Java driver: %v\n", err)
+		var err error
+		if jvm, err = s.startJVM(ctx); err != nil {
+			return err
+		}
+		if jvm == nil {
 			drivers = slices.DeleteFunc(slices.Clone(drivers), func(d string) bool { return d == string(load.Java) })
 		} else {
-			if jvm, err = load.StartJVM(ctx, tools.Program(filepath.Join(s.root, "bench", "load", "java", "Producers.java")), s.data); err != nil {
-				return err
-			}
 			defer jvm.Stop()
 		}
 	}
@@ -55,6 +54,16 @@ func (s *session) defaults(ctx context.Context) (failed error) {
 		}))
 	}
 	return failed
+}
+
+// startJVM starts the Java driver. It returns nil if Java or Kafka's tools are missing.
+func (s *session) startJVM(ctx context.Context) (*load.JVM, error) {
+	tools, err := peer.FindTools(s.root)
+	if err != nil {
+		fmt.Fprintf(s.table, "\nSKIPPED: the Java driver: %v\n", err)
+		return nil, nil
+	}
+	return load.StartJVM(ctx, tools.Program(filepath.Join(s.root, "bench", "load", "java", "Producers.java")), s.data)
 }
 
 // defaultLoads returns the selected loads of the parts defaults and latency.

@@ -15,6 +15,7 @@ import (
 
 // The parts of a run.
 const (
+	partProduction   = "production"
 	partDefaults     = "defaults"
 	partLatency      = "latency"
 	partLimited      = "limited"
@@ -47,30 +48,31 @@ const (
 
 // options holds the command-line options.
 type options struct {
-	only      []string
-	traffic   []load.Scenario  // for the defaults and decoders parts, and the regression check
-	rates     []load.Scenario  // for the latency part
-	drivers   []string         // for the defaults part
-	nodes     []int            // for the defaults and latency parts, and the regression check
-	single    []load.Scenario  // for the defaults part on one node
-	also      []compare.System // further systems of the defaults, latency and limited parts
-	baseline  string           // an earlier revision or binary, or empty
-	checking  bool             // run only a regression check against the baseline
-	scenarios []load.Scenario  // for the compare part
-	cluster   []load.Scenario  // for the cluster part
-	cases     []string         // for the failover, groups, compact, streams, guarded and nexmark parts
-	scale     float64
-	stateGB   float64 // for the streams part
-	rounds    int
-	retries   int
-	warm      warm.Plan
-	othersMax float64
-	kafka     bool
-	sync      bool
-	profile   time.Duration
-	duration  time.Duration // for soak, and for steady on one CPU; the run on all CPUs takes a third of it
-	quick     bool
-	data      string
+	only       []string
+	production []load.Scenario  // for the production part
+	traffic    []load.Scenario  // for the defaults and decoders parts, and the regression check
+	rates      []load.Scenario  // for the latency part
+	drivers    []string         // for the defaults part
+	nodes      []int            // for the defaults and latency parts, and the regression check
+	single     []load.Scenario  // for the defaults part on one node
+	also       []compare.System // further systems of the defaults, latency and limited parts
+	baseline   string           // an earlier revision or binary, or empty
+	checking   bool             // run only a regression check against the baseline
+	scenarios  []load.Scenario  // for the compare part
+	cluster    []load.Scenario  // for the cluster part
+	cases      []string         // for the failover, groups, compact, streams, guarded and nexmark parts
+	scale      float64
+	stateGB    float64 // for the streams part
+	rounds     int
+	retries    int
+	warm       warm.Plan
+	othersMax  float64
+	kafka      bool
+	sync       bool
+	profile    time.Duration
+	duration   time.Duration // for soak, and for steady on one CPU; the run on all CPUs takes a third of it
+	quick      bool
+	data       string
 }
 
 // With -quick, all amounts are multiplied by quickScale, and steady runs for at most quickDuration.
@@ -83,13 +85,13 @@ func parseOptions(args []string) (options, error) {
 	var o options
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	only := f.String("only", "", "comma-separated parts to run: "+strings.Join(allParts(), ", ")+" (default: all)")
-	names := f.String("scenarios", "", "comma-separated loads for the defaults, latency, decoders, compare and cluster parts: "+strings.Join(scenarioNames(), ",")+" (default: all)")
+	names := f.String("scenarios", "", "comma-separated loads for the production, defaults, latency, decoders, compare and cluster parts: "+strings.Join(scenarioNames(), ",")+" (default: all)")
 	cases := f.String("cases", "", "comma-separated cases for the failover, groups, compact, streams, guarded and nexmark parts: "+strings.Join(allCases(), ",")+" (default: all)")
 	drivers := f.String("drivers", "", "comma-separated clients for the defaults part: replay,franz,java (default: all)")
 	nodes := f.String("nodes", "", "comma-separated cluster sizes for the defaults and latency parts and for -baseline: 1,3 (default: both)")
 	also := f.String("also", "", "comma-separated further systems for the defaults and latency parts: flush for Kafka with flush.messages=1, os, or trusted for moldau.compression.validate=false")
 	f.StringVar(&o.baseline, "baseline", "", "a git revision, or the absolute path of a binary: "+
-		"a further system for the defaults, latency, limited and nexmark parts; "+
+		"a further system for the production, defaults, latency, limited and nexmark parts; "+
 		"without -only, run a regression check against it")
 	lag := f.Duration("lag", load.LagDefault, "how far the consumer of the load lagging is behind")
 	f.Float64Var(&o.scale, "scale", 1, "scale factor for the loads and for the data in the partitions of a killed node")
@@ -134,6 +136,7 @@ func parseOptions(args []string) (options, error) {
 		return o, err
 	}
 	picked, err := pick(*names, scenarioNames())
+	o.production = chosen(load.ProductionScenarios(), picked, o.scale)
 	o.traffic = chosen(load.TrafficScenarios(), picked, o.scale)
 	o.single = chosen(load.SingleScenarios(*lag), picked, o.scale)
 	o.rates = chosen(load.LatencyScenarios(), picked, o.scale)
@@ -168,7 +171,7 @@ func (o *options) pickSystems(drivers, nodes, also string) (err error) {
 
 // allParts returns the parts in execution order.
 func allParts() []string {
-	return []string{partDefaults, partLatency, partLimited, partDecoders, partSoak, partCompare, partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover, partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares, partTiered, partMirrors, partGuarded,
+	return []string{partProduction, partDefaults, partLatency, partLimited, partDecoders, partSoak, partCompare, partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover, partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares, partTiered, partMirrors, partGuarded,
 		partNexmark, partNexmarkDefaults, partNexmarkPartitions, partNexmarkLive}
 }
 
@@ -204,7 +207,7 @@ func chosen(all []load.Scenario, names []string, scale float64) (out []load.Scen
 // scenarioNames returns the scenario names of all parts.
 func scenarioNames() []string {
 	var names []string
-	for _, s := range slices.Concat(load.TrafficScenarios(), load.SingleScenarios(0), load.LatencyScenarios(), load.Scenarios(), load.ClusterScenarios()) {
+	for _, s := range slices.Concat(load.ProductionScenarios(), load.TrafficScenarios(), load.SingleScenarios(0), load.LatencyScenarios(), load.Scenarios(), load.ClusterScenarios()) {
 		if !slices.Contains(names, s.Name) {
 			names = append(names, s.Name)
 		}

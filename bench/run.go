@@ -73,7 +73,8 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	parts := map[string]func(context.Context) error{
 		partCompare: s.compare, partCluster: s.cluster, partReplicas: s.replicas, partSync: s.fanout, partStart: s.startup, partHostile: s.hostile,
-		partDefaults: s.defaults, partLatency: s.defaults, partLimited: s.limited, partDecoders: s.decoders, partSoak: s.soak,
+		partProduction: s.productionLoads,
+		partDefaults:   s.defaults, partLatency: s.defaults, partLimited: s.limited, partDecoders: s.decoders, partSoak: s.soak,
 		partFloor: s.floor, partGroups: s.groups, partTiered: s.tiered, partMirrors: s.mirrors,
 		partFailover: s.failover, partSteady: s.steady, partRegistry: s.schemas, partCompact: s.compact, partStreams: s.streams,
 		partTransactions: s.transactions, partShares: s.shares, partGuarded: s.guarded,

@@ -30,6 +30,8 @@ type Config struct {
 	// Client holds the authentication options for the secured listeners. If it is nil, the driver
 	// uses the plaintext listeners.
 	Client []kgo.Opt
+	// JavaClient holds the same options as properties for Java's clients.
+	JavaClient []string
 	// Emit receives every run. Say prints a progress line.
 	Emit func(Run) error
 	Say  func(format string, args ...any)
@@ -77,7 +79,10 @@ func (c *Config) side(system System) (*peer.Cluster, load.Target) {
 	if c.Client != nil {
 		addrs = nodes.Guarded()
 	}
-	return nodes, load.Target{Addrs: addrs, Data: nodes.Data(), Prefix: string(system) + "-", Topic: topic, Client: c.Client, JVM: c.JVM}
+	return nodes, load.Target{
+		Addrs: addrs, Data: nodes.Data(), Prefix: string(system) + "-", Topic: topic,
+		Client: c.Client, JVM: c.JVM, JavaClient: c.JavaClient,
+	}
 }
 
 // Scenario runs all rounds of one scenario and returns every run. It stops at the first failure.

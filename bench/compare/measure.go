@@ -22,10 +22,14 @@ type cost struct {
 	flush    time.Duration // how long the disk needed for what the run left in the page cache
 	written  int64         // bytes written to the block device, per replica
 	switches int64         // context switches of the servers
+	calls    int64         // their system calls that read or write
 }
 
 // one measures one run.
 func (c *Config) one(ctx context.Context, s load.Scenario, system System) (Run, error) {
+	if s.Kind == load.Capacity {
+		return c.capacity(ctx, s, system)
+	}
 	if system == KafkaFlush && s.BatchBytes <= 16<<10 && s.PerSecond == 0 {
 		s = s.Scale(flushScale)
 	}
@@ -85,6 +89,7 @@ func (c *Config) measure(ctx context.Context, s load.Scenario, system System, pa
 	used.Usage = after.cpu.Since(before.cpu).Without(after.disk - before.disk)
 	used.Driver = flushed.cpu.Since(before.cpu).Driver // waiting for the files is not part of the load
 	used.switches = after.switches - before.switches
+	used.calls = after.calls - before.calls
 	used.machine = used.Server + used.Kernel + used.Driver + used.Others
 	used.written = (after.written - before.written) / int64(len(nodes.Nodes))
 	return used, nil
@@ -96,6 +101,7 @@ type counters struct {
 	disk     time.Duration // the CPU time of the process that emulates a limited disk
 	written  int64
 	switches int64
+	calls    int64
 }
 
 func (c *Config) read(s load.Scenario, system System) (r counters, err error) {
@@ -111,6 +117,7 @@ func (c *Config) read(s load.Scenario, system System) (r counters, err error) {
 		r.disk = p.CPU
 	}
 	r.switches = proc.Real().Switches(nodes.PIDs()...)
+	r.calls = proc.Real().Calls(nodes.PIDs()...)
 	var diskErr error
 	r.written, diskErr = proc.Real().Written(nodes.Data()[0])
 	r.cpu, err = proc.Real().Read(time.Now, driver, nodes.PIDs()...)

@@ -12,6 +12,7 @@ const (
 	CPUPerRecord = "server CPU, µs/record"
 	MachineCPU   = "machine CPU, s/GB"
 	Throughput   = "MB/s"
+	Capacity     = "records/s"
 	Millions     = "million records/s"
 	DiskBytes    = "disk bytes per log byte"
 	Share        = "share of the bandwidth"
@@ -43,8 +44,14 @@ func (w want) met(value float64) bool {
 // metrics returns the metrics for a kind of load, in table order.
 func metrics(s load.Scenario) []metric {
 	rss := metric{name: RSS, format: "%.0f", of: func(r Run) float64 { return float64(r.RSSBytes) / 1e6 }, want: want{atMost: s.RSSMax}}
-	if s.Kind == load.Lone || s.Kind == load.Paced {
+	switch {
+	case s.Kind == load.Capacity:
+		rate := func(r Run) float64 { return float64(r.Capacity) }
+		return []metric{{name: Capacity, format: "%.0f", of: rate, want: want{atLeast: s.MBMin}}}
+	case s.Kind == load.Lone || s.Kind == load.Paced:
 		return append(latencyMetrics(s), rss)
+	case s.Driver == load.Java && s.PerSecond > 0:
+		return []metric{latencyMetrics(s)[0], rss}
 	}
 	mbs := func(r Run) float64 { return r.MBPerS }
 	throughput := metric{name: Throughput, format: "%.0f", of: mbs, want: want{atLeast: s.MBMin}}
@@ -89,6 +96,8 @@ func latencyMetrics(s load.Scenario) []metric {
 	}
 	if s.Kind == load.Paced {
 		out = append(out, metric{name: "context switches per record", format: "%.1f", of: func(r Run) float64 { return r.Switches }})
+		calls := func(r Run) float64 { return r.Calls }
+		out = append(out, metric{name: "reads and writes per record", format: "%.1f", of: calls})
 		out = slices.Insert(out, 3, metric{name: EndToEndP999, format: "%.3f", of: func(r Run) float64 { return r.EndToEndP999Ms }})
 		out = append(out, metric{name: "ack p99.9, ms", format: "%.3f", of: func(r Run) float64 { return r.AckP999Ms }})
 	}

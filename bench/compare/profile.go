@@ -13,10 +13,11 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/bench/load"
+	"github.com/moldau/moldau/bench/peer"
 )
 
-// Profile runs a scenario once more, unmeasured, on the layout's first system. It writes a CPU
-// profile of the first d from each node, and a combined listing, to dir.
+// Profile runs a scenario once more, unmeasured, on the layout's first system. It writes profiles of the CPU
+// time and the allocations of the first d from each node, and a combined listing, to dir.
 func (c *Config) Profile(ctx context.Context, s load.Scenario, d time.Duration, dir string) (err error) {
 	if err := c.focus(c.Layout.Ours); err != nil {
 		return err
@@ -33,14 +34,14 @@ func (c *Config) Profile(ctx context.Context, s load.Scenario, d time.Duration, 
 		files = append(files, file+".pb.gz")
 	}
 	_, err = load.Run(ctx, target, s, func(part func() error) error {
-		taken := make(chan error, len(files))
+		taken := make(chan error, 2*len(files))
 		for i, file := range files {
-			go func() {
-				taken <- fetch(ctx, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", nodes.Nodes[i].HTTP, max(1, int(d.Seconds()))), file)
-			}()
+			url := fmt.Sprintf("http://%s/debug/pprof/%%s?seconds=%d", nodes.Nodes[i].HTTP, max(1, int(d.Seconds())))
+			go func() { taken <- fetch(ctx, fmt.Sprintf(url, "profile"), file) }()
+			go func() { taken <- fetch(ctx, fmt.Sprintf(url, "allocs"), strings.Replace(file, "/cpu-", "/allocs-", 1)) }()
 		}
 		err := part()
-		for range files {
+		for range cap(taken) {
 			err = errors.Join(err, <-taken)
 		}
 		return err
@@ -68,6 +69,7 @@ func fetch(ctx context.Context, url, path string) (err error) {
 	if err != nil {
 		return err
 	}
+	request.Header.Set("Authorization", "Bearer "+peer.MetricsToken)
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return err

@@ -69,6 +69,8 @@ type Run struct {
 	CPUPerMillion  float64 `json:"server_cpu_s_per_million_records"` // equals µs per record
 	MachinePerGB   float64 `json:"machine_cpu_s_per_gb"`
 	Switches       float64 `json:"server_switches_per_record"`
+	Calls          float64 `json:"server_reads_and_writes_per_record"`
+	Capacity       int     `json:"capacity_records_per_s,omitempty"`
 	RSSBytes       int64   `json:"rss_bytes"`
 	PeakRSSBytes   int64   `json:"peak_rss_bytes"`
 	DiskBytes      int64   `json:"disk_bytes,omitempty"`
@@ -99,6 +101,7 @@ func newRun(s load.Scenario, r load.Result, u cost, othersMax float64) Run {
 		MachinePerGB: u.machine.Seconds() / (float64(bytes) / 1e9),
 		CPUPerGB:     cpu / (float64(bytes) / 1e9), CPUPerMillion: cpu / (float64(r.Records) / 1e6),
 		Switches: float64(u.switches) / float64(r.Records),
+		Calls:    float64(u.calls) / float64(r.Records),
 		RSSBytes: u.RSS, PeakRSSBytes: u.PeakRSS,
 		DiskBytes: r.Disk.Bytes, MeanBatchBytes: r.Disk.MeanBatch(),
 	}

@@ -9,10 +9,14 @@ import (
 	"github.com/moldau/moldau/bench/warm"
 )
 
+// warmPartitionsMax keeps the warm-up from spending its time on creating partitions.
+const warmPartitionsMax = 100
+
 // warmSlice returns the fraction of a scenario that each warm-up step runs. The unthrottled loads that
-// name a driver are short, and a small fraction of them would spend the warm-up on creating topics.
+// name a driver are short, and a small fraction of them would spend the warm-up on creating topics. So would a
+// small fraction of a paced load with several consumers.
 func warmSlice(s load.Scenario) float64 {
-	if s.Driver != "" && s.PerSecond == 0 {
+	if s.Driver != "" && s.PerSecond == 0 || s.Kind == load.Paced && s.Consumers > 1 {
 		return 0.25
 	}
 	return 0.05
@@ -69,11 +73,12 @@ func (c *Config) warmPass(server System, scenarios []load.Scenario) (pass []warm
 	// The JVM discards compiled code when it first takes a branch, such as the one that syncs.
 	flush := server == Kafka && c.Layout.has(KafkaFlush)
 	for _, s := range scenarios {
-		if s.MoldauOnly {
+		if s.MoldauOnly || s.Kind == load.Capacity {
 			continue
 		}
 		s = s.Scale(warmSlice(s))
 		s.Lead = 0
+		s.Partitions = min(s.Partitions, warmPartitionsMax)
 		pass = append(pass, warmLoad{server, s})
 		if flush && KafkaFlush.runs(s) {
 			pass, flush = append(pass, warmLoad{KafkaFlush, s}), false

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -83,13 +84,26 @@ func (j *JVM) produce(t Target, s Scenario, topic string, measure Measure) (Resu
 	if err := os.WriteFile(payload, bytes.Join(events(count, s.RecordBytes), []byte("\n")), 0o644); err != nil {
 		return Result{}, err
 	}
-	line := strings.Join([]string{
-		fmt.Sprint(s.producers()), "--topic", topic, "--num-records", fmt.Sprint(s.Records / int64(s.producers())),
-		"--throughput", "-1", "--payload-file", payload, "--command-property",
-		"bootstrap.servers=" + strings.Join(t.Addrs, ","), "compression.type=" + cmp.Or(s.Codec, "none"),
-		fmt.Sprint("batch.size=", s.BatchBytes), fmt.Sprint("linger.ms=", lingerBulk.Milliseconds()),
+	throughput, linger := -1, lingerBulk
+	if s.PerSecond > 0 {
+		throughput, linger = s.PerSecond/s.producers(), s.Linger
+	}
+	servers := strings.Join(t.Addrs, ",")
+	producer := append([]string{
+		"producer", "--topic", topic, "--num-records", fmt.Sprint(s.Records / int64(s.producers())),
+		"--throughput", fmt.Sprint(throughput), "--payload-file", payload, "--command-property",
+		"bootstrap.servers=" + servers, "compression.type=" + cmp.Or(s.Codec, "none"),
+		fmt.Sprint("batch.size=", s.BatchBytes), fmt.Sprint("linger.ms=", linger.Milliseconds()),
 		fmt.Sprint("buffer.memory=", bufferedBytesMax/s.producers()),
-	}, "\t")
+	}, t.JavaClient...)
+	clients := slices.Repeat([]string{strings.Join(producer, "\t")}, s.producers())
+	for i := range s.Consumers {
+		consumer := append([]string{
+			"consumer", topic, fmt.Sprint(s.Records), "bootstrap.servers=" + servers, fmt.Sprint("group.id=", topic, "-", i),
+		}, t.JavaClient...)
+		clients = append(clients, strings.Join(consumer, "\t"))
+	}
+	line := strings.Join(clients, "\v")
 	return timed(s, measure, func() error {
 		_, err := fmt.Fprintln(j.in, line)
 		return cmp.Or(j.await(), err)

@@ -23,6 +23,8 @@ type Target struct {
 	Prefix string            // topic name prefix
 	Client []kgo.Opt         // options for every client, such as authentication
 	JVM    *JVM              // required by the Java driver
+	// JavaClient holds the properties for every Java client, in the form name=value.
+	JavaClient []string
 }
 
 // client creates a client with additional options.
@@ -153,12 +155,14 @@ func newAdmin(t Target) (*kadm.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return kadm.NewClient(cl), nil
+	admin := kadm.NewClient(cl)
+	admin.SetTimeoutMillis(int32(stallTimeout.Milliseconds()))
+	return admin, nil
 }
 
 // topicTimeout is how long a server may take to serve a topic after confirming its creation. Kafka
 // brokers apply metadata asynchronously.
-const topicTimeout = 10 * time.Second
+const topicTimeout = 2 * time.Minute
 
 // create creates a topic and waits until its partitions are available.
 func create(ctx context.Context, admin *kadm.Client, t Target, topic string, partitions int) error {

@@ -38,7 +38,7 @@ func producer(t Target, s Scenario, linger time.Duration) (*kgo.Client, error) {
 		kgo.ProducerBatchCompression(s.codec()),
 		kgo.ProducerBatchMaxBytes(int32(s.BatchBytes)),
 		kgo.ProducerLinger(linger),
-		kgo.MaxBufferedRecords(int(s.Records)+1),
+		kgo.MaxBufferedRecords(int(s.Records)+s.Partitions),
 		kgo.MaxBufferedBytes(bufferedBytesMax/s.producers()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RecordDeliveryTimeout(stallTimeout),
@@ -63,8 +63,21 @@ func produce(ctx context.Context, t Target, s Scenario, topic string, measure Me
 	}
 	share, payload := s, s.payload()
 	share.Records /= int64(len(clients))
+	for range s.Consumers {
+		cl, err := consumer(t, topic, s.Partitions)
+		if err != nil {
+			return Result{}, err
+		}
+		defer cl.Close()
+		clients = append(clients, cl)
+	}
 	return timed(s, measure, func() error {
-		return concurrently(len(clients), func(i int) error { return sendAll(ctx, clients[i], share, topic, payload) })
+		return concurrently(len(clients), func(i int) error {
+			if i >= s.producers() {
+				return readAll(ctx, clients[i], s)
+			}
+			return sendAll(ctx, clients[i], share, topic, payload)
+		})
 	})
 }
 

@@ -14,6 +14,8 @@ const (
 	Lone    Kind = "lone"    // one record in flight, from produce to its arrival at a tailing consumer
 	Paced   Kind = "paced"   // a fixed rate, from each record's scheduled time to its arrival at a tailing consumer
 	Consume Kind = "consume" // read back from the page cache
+	// Capacity is the highest rate of a Paced load whose p99 stays below CapacityP99.
+	Capacity Kind = "capacity"
 )
 
 // Scenario is one load.
@@ -24,13 +26,14 @@ type Scenario struct {
 	BatchBytes  int // maximum size of a record batch
 	Partitions  int
 	Records     int64
-	PerSecond   int    // Paced, and optionally Replay: records per second
+	PerSecond   int    // Paced, and optionally Replay and Java: records per second
 	Codec       string // Produce: the compression of JSON values, or empty for uncompressed random values
-	Producers   int    // Produce: the number of producers; 0 means 1
+	Producers   int    // Produce and Paced: the number of producers; 0 means 1
 	Driver      Driver // Produce: empty means Franz
-	// Consumers is the number of consumers that each read Records records during a Replay load with a
-	// rate. They start at the beginning of the log and keep that rate.
+	// Consumers is the number of consumers that each read Records records during the load. They start at
+	// the beginning of the log. A Paced load has at least one, and Replay needs a rate for them.
 	Consumers int
+	Linger    time.Duration // Paced and Java with a rate: how long a producer waits to fill a batch
 	// Lead is how long a Replay load with a rate runs before the measurement, and therefore how far
 	// its consumers are behind.
 	Lead       time.Duration
@@ -38,7 +41,7 @@ type Scenario struct {
 	// Bandwidth is the bytes per second of the limited disk that the load runs on, or 0.
 	Bandwidth float64
 	// Targets for the ratios of Moldau to Kafka; 0 means no target. CPUMax applies to server CPU
-	// time, MBMin to throughput at os, SyncMBMin to throughput at sync, P99Max to end-to-end
+	// time, MBMin to throughput at os or to capacity, SyncMBMin to throughput at sync, P99Max to end-to-end
 	// latency, and RSSMax to memory.
 	CPUMax, MBMin, SyncMBMin, P99Max, RSSMax float64
 	// Targets for Moldau's own figures; 0 means no target. DiskMax applies to disk bytes per log

@@ -23,8 +23,10 @@ import (
 // authentication, an authorizer, and the ACLs that Allow creates. Clients of the first listener
 // have all permissions.
 type Guard struct {
-	keys string // file with the nodes' key and certificate
-	tls  *tls.Config
+	keys      string // file with the nodes' key and certificate
+	authority string // file with the CA's certificate
+	token     string // file with MetricsToken
+	tls       *tls.Config
 }
 
 // The SASL users. Each password equals the user name.
@@ -32,6 +34,9 @@ const (
 	Driver = "driver"
 	Greedy = "greedy"
 )
+
+// MetricsToken is the bearer token for the profiles of a secured cluster.
+const MetricsToken = "the-token-of-the-benchmark-for-profiles"
 
 // certificateLifetime is the validity period of the certificates.
 const certificateLifetime = 24 * time.Hour
@@ -49,7 +54,10 @@ func NewGuard(dir string) (*Guard, error) {
 	}
 	g := &Guard{keys: filepath.Join(dir, "node.pem"), tls: &tls.Config{RootCAs: x509.NewCertPool()}}
 	g.tls.RootCAs.AppendCertsFromPEM(authority.Certificate())
-	return g, errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(g.keys, keys, 0o600))
+	g.authority = filepath.Join(dir, "ca.pem")
+	g.token = filepath.Join(dir, "metrics.token")
+	return g, errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(g.keys, keys, 0o600),
+		os.WriteFile(g.authority, authority.Certificate(), 0o644), os.WriteFile(g.token, []byte(MetricsToken), 0o600))
 }
 
 // settings returns the properties for a node of either system, given the addresses of its

@@ -208,3 +208,14 @@ func (f FS) Switches(pids ...int) (switches int64) {
 	}
 	return switches
 }
+
+// Calls returns the number of system calls with which the processes have read or written.
+func (f FS) Calls(pids ...int) (calls int64) {
+	for _, pid := range pids {
+		var read, written, reads, writes int64
+		data, _ := os.ReadFile(filepath.Join(f.Dir, strconv.Itoa(pid), "io")) // the kernel may not count them
+		_, _ = fmt.Sscanf(string(data), "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d", &read, &written, &reads, &writes)
+		calls += reads + writes
+	}
+	return calls
+}
