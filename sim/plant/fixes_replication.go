@@ -105,10 +105,10 @@ func replicationFixes() []Plant {
 			// does not check its position for truncation.
 			Name: "kafka-9338", Scenario: "cluster",
 			About: "a consumer's incremental fetch does not validate the current leader epoch",
-			Edits: []Edit{{"broker/request/api/fetch_partitions.go", "fetchCall.partitions", "if r.Version >= 13 {", `if !r.IsFull() {
+			Edits: []Edit{{"broker/request/api/fetch_partitions.go", "fetchCall.sessionPartition", "if c.req.Version >= 13 {", `if !c.req.IsFull() {
 				p.epoch = -1
 			}
-			if r.Version >= 13 {`}},
+			if c.req.Version >= 13 {`}},
 		},
 	}
 }

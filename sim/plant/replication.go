@@ -58,5 +58,21 @@ func replication() []Plant {
 			About: "a follower serves consumers whose Fetch version predates follower reads",
 			Edits: []Edit{{"broker/request/api/01_fetch.go", "fetchCall.assign", "LeaderOnly: c.req.Version < 11", "LeaderOnly: false"}},
 		},
+		{
+			Name: "idle-partition-stays-idle", Scenario: "cluster",
+			About: "a consumer's session misses the change of an idle partition if another change is pending",
+			Edits: []Edit{{
+				"broker/partition/shard/standing.go", "watcher.endStanding",
+				"append(w.wait.changed, w.standing.key)", "append(w.wait.changed[:0], w.standing.key)",
+			}},
+		},
+		{
+			Name: "extent-reused-while-sent", Scenario: "cluster",
+			About: "a later read reuses the byte range of a response that is still being sent",
+			Edits: []Edit{{
+				"broker/storage/seglog/logdir/read.go", "Partition.readSegment",
+				"return e, true, nil", "e.home.Put(e)\ne.home = nil\nreturn e, true, nil",
+			}},
+		},
 	}
 }

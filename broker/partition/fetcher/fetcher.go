@@ -65,7 +65,9 @@ func New(cfg Config) (*Fetcher, error) {
 // Moved implements shard.Fetcher.
 func (f *Fetcher) Moved(leader int32, list []shard.Move) {
 	if p := f.peer(leader); p != nil {
-		p.in.Offer(&moves{list})
+		m := p.spareMoves.Get()
+		m.list = append(m.list, list...)
+		p.in.Offer(m)
 	}
 }
 

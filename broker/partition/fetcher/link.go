@@ -19,6 +19,8 @@ import (
 
 // link is one connection to a peer and its fetch session.
 type link struct {
+	parser responseParser // belongs to the reader, and is kept for its memory
+
 	p    *peer
 	addr string
 

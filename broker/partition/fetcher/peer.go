@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/base/inbox"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -67,7 +68,12 @@ type peer struct {
 	// timeouts counts the consecutive sessions that have timed out before any response to a real fetch.
 	timeouts atomic.Int32
 
-	body []byte // request buffer, reused
+	body      []byte                   // request buffer, reused
+	positions []kafka.ReportedPosition // reused
+
+	spareMoves     reuse.Pool[moves]
+	spareResponses reuse.Pool[response]
+	spareAnswers   reuse.Pool[shard.FollowAnswers]
 }
 
 // part is one replica that follows the peer.
@@ -126,6 +132,7 @@ func (p *peer) run() {
 		p.now = p.f.cfg.Clock.Mono()
 		for _, m := range items {
 			m.on(p)
+			p.recycle(m)
 		}
 		next := p.act()
 		if invariant.Enabled {
@@ -142,6 +149,18 @@ func (p *peer) run() {
 		case <-p.f.stop:
 			return
 		}
+	}
+}
+
+// recycle keeps a message that has been handled for its next use, if it is of a frequent kind.
+func (p *peer) recycle(handled message) {
+	switch m := handled.(type) {
+	case *moves:
+		m.list = reuse.Emptied(m.list)
+		p.spareMoves.Put(m)
+	case *response:
+		*m = response{parts: reuse.Emptied(m.parts)}
+		p.spareResponses.Put(m)
 	}
 }
 

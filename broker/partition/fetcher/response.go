@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/internal/protocol/extension"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
@@ -38,7 +39,13 @@ func (l *link) dispatch(r request, body []byte) error {
 	for _, a := range r.asks {
 		l.sentFetch[a.h.ID] = a
 	}
-	t := responseParser{l: l, frame: frame, r: kafka.NewReader(body), receiver: l.receiver.Load()}
+	m := l.p.spareResponses.Get()
+	t := &l.parser
+	*t = responseParser{
+		l: l, frame: frame, r: kafka.NewReader(body), receiver: l.receiver.Load(),
+		parts: m.parts, sends: t.sends, shares: t.shares,
+	}
+	defer func() { *t = responseParser{sends: reuse.Emptied(t.sends), shares: reuse.Emptied(t.shares)} }()
 	if err := t.parse(r.correlation); err != nil {
 		t.drop()
 		return err
@@ -52,7 +59,8 @@ func (l *link) dispatch(r request, body []byte) error {
 	case l.continued == nil:
 		l.continued = &request{correlation: r.correlation}
 	}
-	t.send(&response{l: l, session: t.session, more: t.more, parts: t.parts})
+	*m = response{l: l, session: t.session, more: t.more, parts: t.parts}
+	t.send(m)
 	t.handOver()
 	return nil
 }
@@ -305,7 +313,11 @@ func (t *responseParser) queue(a shard.FollowAnswer) {
 			return
 		}
 	}
-	t.sends = append(t.sends, &shard.FollowAnswers{Parts: []shard.FollowAnswer{a}})
+	home := &t.l.p.spareAnswers
+	f := home.Get()
+	f.Parts = append(f.Parts, a)
+	f.Home = home
+	t.sends = append(t.sends, f)
 }
 
 // drop releases the queued data.

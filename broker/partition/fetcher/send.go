@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/relay/bundle"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/internal/protocol/extension"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
@@ -75,6 +76,7 @@ func (p *peer) sendReports() {
 	if report.BrokerEpoch < 0 {
 		return
 	}
+	report.Positions = p.positions
 	for _, x := range p.reports {
 		if x.gone || !x.reporting {
 			continue
@@ -92,6 +94,7 @@ func (p *peer) sendReports() {
 		p.body = report.AppendTo(appendHeader(p.body[:0], kafka.KeyDurableReport, 0, l.correlation, false))
 		l.write(p.body)
 	}
+	p.positions = reuse.Emptied(report.Positions)
 }
 
 const keyFetch = 1

@@ -73,7 +73,10 @@ func (s *Shard) auditTurn() {
 func (h *Handle) auditWatches() {
 	now := h.machine.Marks()
 	for _, w := range h.watchers.list {
-		if w.use == w.wait.use.Load() {
+		if w.standing.key != nil {
+			a := h.machine.Fetch(w.ask)
+			invariant.Expect(w.holds(&a), "shard: a consumer's session is not notified of a change")
+		} else if w.use == w.wait.use.Load() {
 			a := h.machine.Fetch(w.ask)
 			invariant.Expect(a.Code == kafka.ErrNone && (w.seen > 0 || a.Available == 0), "shard: a consumer's fetch is not notified of records or of an error")
 		}

@@ -1,10 +1,14 @@
 package shard
 
 import (
+	"iter"
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/internal/base/reuse"
 )
 
 // Fetch is the part of a Fetch request that one shard serves. The shard fills in the results and
@@ -25,10 +29,13 @@ type FetchPart struct {
 	Ask    replica.Fetch
 	Answer replica.FetchAnswer
 	Index  int // for the caller's use
+	// Key, if not nil, requests a standing watch. Standing reports that the shard has registered it.
+	Key      any
+	Standing bool
 }
 
 // FetchWait collects the shards' results for one fetch and then tracks the growth of its
-// partitions. A connection reuses one FetchWait for successive fetches.
+// partitions. A session or a connection reuses one FetchWait for successive fetches.
 type FetchWait struct {
 	use      atomic.Uint64 // generation number of the current fetch
 	minBytes atomic.Int64
@@ -37,6 +44,10 @@ type FetchWait struct {
 	grew     atomic.Bool  // part of sum arrived after its shard's result
 	woken    atomic.Bool
 	wake     chan struct{}
+
+	mu      sync.Mutex
+	changed []any // the keys of the standing watches that have ended
+	spare   []any // belongs to the owner
 }
 
 // NewFetchWait returns an unarmed FetchWait.
@@ -54,6 +65,9 @@ func (w *FetchWait) Arm(shards int, minBytes int64) {
 	select {
 	case <-w.wake:
 	default:
+	}
+	if w.hasChanged() { // the sum has just lost their growth
+		w.woken.Store(true)
 	}
 }
 
@@ -111,6 +125,7 @@ func (f *Fetch) Send() {
 	if !f.Parts[0].Handle.shard.in.Put(f) {
 		for i := range f.Parts {
 			f.Parts[i].Answer = replica.FetchAnswer{Code: kafka.ErrNotLeaderOrFollower}
+			f.Parts[i].Standing = false
 		}
 		f.Wait.shardDone(0)
 	}
@@ -131,10 +146,14 @@ func (f *Fetch) on(s *Shard) {
 		urgent = urgent || p.Answer.EndsWait()
 	}
 	f.Watching = f.Watch && !urgent && f.Wait.sum.Load()+available < f.Wait.minBytes.Load()
-	if f.Watching {
-		for i := range f.Parts {
-			p := &f.Parts[i]
-			p.Handle.watchers.put(watcher{wait: f.Wait, use: f.Wait.use.Load(), ask: p.Ask, seen: p.Answer.Available})
+	for i := range f.Parts {
+		p := &f.Parts[i]
+		w := watcher{wait: f.Wait, use: f.Wait.use.Load(), ask: p.Ask, seen: p.Answer.Available, standing: standingFor(p)}
+		p.Standing = w.standing.key != nil
+		if f.Watching || p.Standing {
+			p.Handle.watchers.put(w)
+		} else {
+			p.Handle.watchers.drop(f.Wait)
 		}
 	}
 	f.Wait.shardDone(available)
@@ -144,11 +163,16 @@ func (f *Fetch) on(s *Shard) {
 func (h *Handle) grown() {
 	for i := 0; i < len(h.watchers.list); {
 		w := &h.watchers.list[i]
-		if w.use != w.wait.use.Load() {
+		if w.standing.key == nil && w.use != w.wait.use.Load() {
 			h.watchers.drop(w.wait) // left by a finished fetch; the sum belongs to a later one
 			continue
 		}
 		a := h.machine.Fetch(w.ask)
+		if w.standing.key != nil && w.holds(&a) {
+			i++
+			continue
+		}
+		w.endStanding()
 		delta := a.Available - w.seen
 		w.seen = a.Available
 		if w.wait.grow(delta, a.EndsWait() || h.closed) {
@@ -163,14 +187,40 @@ func (h *Handle) grown() {
 type Unwatch struct {
 	Wait    *FetchWait
 	Handles []*Handle
+	pooled  bool
 }
 
 // Send sends u to the shard of its handles.
 func (u *Unwatch) Send() { u.Handles[0].shard.in.Offer(u) }
 
-func (u *Unwatch) on(*Shard) {
+func (u *Unwatch) on(s *Shard) {
 	for _, h := range u.Handles {
 		h.watchers.drop(u.Wait)
+	}
+	if u.pooled {
+		*u = Unwatch{Handles: reuse.Emptied(u.Handles)}
+		s.unwatches.Put(u)
+	}
+}
+
+// Unwatch removes the watches of w from replicas of any shards, which handles may yield in any order. It
+// does not wait for the shards.
+func (w *FetchWait) Unwatch(handles iter.Seq[*Handle]) {
+	var space [16]*Unwatch
+	messages := space[:0]
+	for h := range handles {
+		i := slices.IndexFunc(messages, func(u *Unwatch) bool { return SameShard(u.Handles[0], h) })
+		if i < 0 {
+			u := h.shard.unwatches.Get()
+			u.Wait = w
+			u.pooled = true
+			i = len(messages)
+			messages = append(messages, u)
+		}
+		messages[i].Handles = append(messages[i].Handles, h)
+	}
+	for _, u := range messages {
+		u.Send()
 	}
 }
 

@@ -4,13 +4,14 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/internal/base/reuse"
 )
 
 // Fetcher fetches for this broker's follower replicas. Its methods are called on shard goroutines
 // and must not block.
 type Fetcher interface {
-	// Moved reports the changes that one turn of a shard made to the followers of leader. The
-	// fetcher takes ownership of list.
+	// Moved reports the changes that one turn of a shard made to the followers of leader. The list is
+	// valid only during the call.
 	Moved(leader int32, list []Move)
 }
 
@@ -51,7 +52,10 @@ type follower struct {
 const noLeader int32 = -1
 
 // FollowAnswers holds a leader's responses for the replicas of one shard.
-type FollowAnswers struct{ Parts []FollowAnswer }
+type FollowAnswers struct {
+	Parts []FollowAnswer
+	Home  *reuse.Pool[FollowAnswers] // gets the message back from the shard; may be nil
+}
 
 // FollowAnswer is a leader's response for one replica.
 type FollowAnswer struct {
@@ -82,6 +86,8 @@ func (f *FollowAnswers) on(s *Shard) {
 		s.list(p.Handle)
 		s.execute(p.Handle)
 	}
+	f.Parts = reuse.Emptied(f.Parts)
+	f.Home.Put(f)
 }
 
 // list marks a possible follower to be checked at the end of the turn.
@@ -103,9 +109,8 @@ func (s *Shard) notifyFetcher() {
 	clear(s.following)
 	s.following = s.following[:0]
 	for _, leader := range s.leaders {
-		list := s.moves[leader]
-		delete(s.moves, leader)
-		s.fetcher.Moved(leader, list)
+		s.fetcher.Moved(leader, s.moves[leader])
+		s.moves[leader] = reuse.Emptied(s.moves[leader])
 	}
 	s.leaders = s.leaders[:0]
 }

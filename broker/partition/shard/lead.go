@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/internal/base/reuse"
 )
 
 // FollowerFetch is the part of a follower's fetch that one shard serves. The shard fills in the
@@ -245,7 +246,8 @@ func (h *Handle) recheckFollowers() {
 // DurableReports holds the positions that a follower reports between fetches, for one shard.
 type DurableReports struct {
 	Parts   []ReportPart
-	Session *FollowerSession // the session in which they were reported
+	Session *FollowerSession            // the session in which they were reported
+	Home    *reuse.Pool[DurableReports] // gets the message back from the shard; may be nil
 }
 
 // ReportPart is one partition of DurableReports.
@@ -264,6 +266,8 @@ func (d *DurableReports) on(s *Shard) {
 			s.execute(p.Handle)
 		}
 	}
+	d.Parts = reuse.Emptied(d.Parts)
+	d.Home.Put(d)
 }
 
 // Proposed is an ISR change that a replica proposes to the controller. The recipient must call

@@ -110,6 +110,7 @@ func (m *closeReplica) on(s *Shard) {
 		h.coord.unload(s, h)
 	}
 	for _, w := range h.watchers.list {
+		w.endStanding()
 		w.wait.woken.Store(true)
 		w.wait.signal()
 	}

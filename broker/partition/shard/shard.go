@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/base/inbox"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/probe"
 )
@@ -60,6 +61,9 @@ type Shard struct {
 	time  func(wall int64, mono clock.Mono) (ms int64, skewed bool)
 	round atomic.Int64 // clock.Mono at which the loop began its last round
 
+	unwatches reuse.Pool[Unwatch]
+	diskDones reuse.Pool[diskDone]
+
 	// The rest belongs to the loop.
 	now       replica.Times
 	timer     clock.Timer
@@ -80,7 +84,7 @@ type Shard struct {
 	proposals []Proposed    // of this turn
 	following []*Handle     // replicas that may have an update for the fetcher at the end of the turn
 	moves     map[int32][]Move
-	leaders   []int32         // keys of moves, in order of first use
+	leaders   []int32         // the keys of moves that have any, in order of first use
 	closed    []*closeReplica // of this turn
 	hold      *hold           // nil unless a backup holds the shard
 	deferring []*Handle       // replicas with batches that wait for the end of a drain
@@ -305,9 +309,13 @@ func (m *diskDone) on(s *Shard) {
 		h.machine.Done(s.now, done, &s.ready)
 		s.execute(h)
 	}
+	m.completions = reuse.Emptied(m.completions)
+	s.diskDones.Put(m)
 }
 
 // DiskDone implements logdir.Sink.
 func (s *Shard) DiskDone(completions []logdir.Completion) {
-	s.in.Offer(&diskDone{completions})
+	m := s.diskDones.Get()
+	m.completions = append(m.completions, completions...)
+	s.in.Offer(m)
 }

@@ -8,6 +8,8 @@ type watcher struct {
 	use  uint64 // the generation of wait to which the watcher belongs
 	ask  replica.Fetch
 	seen int64
+
+	standing standing
 }
 
 // watchers holds the watchers of a replica, indexed by their FetchWait. Thousands of fetches may

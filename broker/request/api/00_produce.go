@@ -537,5 +537,5 @@ func (c *produceCall) appendEndpoints(w *writer) {
 		w.noTags()
 		return
 	}
-	w.raw(nodeEndpointsTag(c.h.leaderEndpoints(leaders, c.listener)))
+	w.nodeEndpointsTag(c.h.leaderEndpoints(leaders, c.listener))
 }

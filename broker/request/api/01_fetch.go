@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -57,18 +58,13 @@ type fetchCall struct {
 	hinted   bool // the previous rejection by a follower named the leader; see hintLeaders
 	early    bool // the fetch arrived while throttled and gets no records
 
-	wait     *shard.FetchWait
+	view     fetchsession.View
+	wait     *shard.FetchWait // the session's, or else ownWait
+	ownWait  *shard.FetchWait
 	loaded   chan struct{} // signals loads from the object store; nil until the first
 	timer    clock.Timer
 	follower *followerConn // set after a follower has fetched on this connection
-
-	watched int // shard that may still have watches from an earlier fetch, or watchedNone or watchedMany
 }
-
-const (
-	watchedNone = -1
-	watchedMany = -2
-)
 
 // fetchPartition holds the request and the result for one partition of a fetch.
 type fetchPartition struct {
@@ -90,6 +86,7 @@ type fetchPartition struct {
 	extent     *extent
 	abort      []abortedTransaction
 	listed     bool // included in the response
+	standing   bool // the shard reports the next change to the session
 
 	sp *fetchsession.Partition // nil without a session
 
@@ -106,7 +103,7 @@ func (h *Handler) fetchCallOf(c *server.Conn) *fetchCall {
 		return s
 	}
 	s := &fetchCall{
-		h: h, listener: c.Listener.Name, wait: shard.NewFetchWait(), watched: watchedNone,
+		h: h, listener: c.Listener.Name, ownWait: shard.NewFetchWait(),
 		timer: h.cfg.Clock.NewTimer(0), sends: make([]*shard.Fetch, h.cfg.Manager.Shards()),
 	}
 	s.claim = c.Claim()
@@ -172,11 +169,13 @@ func (c *fetchCall) errorResponse(code kafka.ErrorCode) server.Body {
 
 // begin finds the replicas and groups the partitions by shard.
 func (c *fetchCall) begin() {
-	if cap(c.parts) > fetchBuffersMax {
+	if cap(c.parts) > max(fetchBuffersMax, 4*len(c.parts)) {
 		c.parts, c.encoder = nil, fetchEncoder{}
 		clear(c.sends)
 	}
 	clear(c.parts)
+	c.updateView()
+	c.wait = cmp.Or(c.session.Wait(), c.ownWait)
 	c.parts = c.partitions(c.parts[:0])
 	for _, f := range c.sends {
 		if f != nil {
@@ -185,27 +184,13 @@ func (c *fetchCall) begin() {
 		}
 	}
 	c.shards = 0
-	only := watchedNone
 	for i := range c.parts {
-		if s := c.assign(i, &c.parts[i]); s != watchedNone {
-			only = s
-		}
-	}
-	// Shards that this fetch does not query may still have watches from an earlier fetch. Their new
-	// data must not count toward this fetch.
-	if c.watched == watchedMany || c.watched >= 0 && (c.shards > 1 || c.shards == 1 && only != c.watched) {
-		c.wait = shard.NewFetchWait()
-	}
-	c.watched = watchedNone
-	for _, f := range c.sends {
-		if f != nil {
-			f.Wait, f.Watch = c.wait, c.req.maxWaitMs > 0
-		}
+		c.assign(i, &c.parts[i])
 	}
 }
 
 // assign adds a partition to the message for its shard, or sets its error.
-func (c *fetchCall) assign(i int, p *fetchPartition) (shardIndex int) {
+func (c *fetchCall) assign(i int, p *fetchPartition) {
 	if p.topic == nil {
 		p.code = kafka.ErrUnknownTopicID
 		if c.req.Version < 13 {
@@ -214,18 +199,22 @@ func (c *fetchCall) assign(i int, p *fetchPartition) (shardIndex int) {
 		if !c.may.All() && c.req.Version < 13 && !c.may.May(acl.Read, acl.Topic, p.name) {
 			p.code = kafka.ErrTopicAuthorizationFailed // do not reveal whether the topic exists
 		}
-		return watchedNone
+		return
 	}
 	if !c.may.All() && !c.may.May(acl.Read, acl.Topic, p.topic.Name) {
 		p.code = kafka.ErrTopicAuthorizationFailed
+		p.handle = nil
 		c.may.AuditDenied(keyFetch)
-		return watchedNone
+		return
 	}
-	if p.handle, p.code = c.h.topicHandle(p.topic, p.index); p.handle == nil {
+	if p.handle == nil {
+		p.handle, p.code = c.h.topicHandle(p.topic, p.index)
+	}
+	if p.handle == nil {
 		if p.code == kafka.ErrNotLeaderOrFollower {
 			p.leader = c.h.otherLeader(kafka.TopicPartition{Topic: p.topic.ID, Partition: p.index})
 		}
-		return watchedNone
+		return
 	}
 	p.preferred, p.redirected = c.h.preferredReplica(c.img, p, &c.req, c.listener)
 	s := p.handle.ShardIndex()
@@ -235,22 +224,27 @@ func (c *fetchCall) assign(i int, p *fetchPartition) (shardIndex int) {
 	f := c.sends[s]
 	if len(f.Parts) == 0 {
 		c.shards++
+		f.Wait, f.Watch = c.wait, c.req.maxWaitMs > 0
+	}
+	var key any
+	if p.sp != nil {
+		key = p.sp
+		p.sp.Handle = p.handle
 	}
 	f.Parts = append(f.Parts, shard.FetchPart{
-		Handle: p.handle, Index: i,
+		Handle: p.handle, Index: i, Key: key,
 		Ask: replica.Fetch{
 			Offset: p.offset, CurrentLeaderEpoch: p.epoch, LastFetchedEpoch: p.lastEpoch,
 			MaxBytes: int(p.maxBytes), ReadCommitted: c.req.committed, LeaderOnly: c.req.Version < 11,
 			RackAware: c.h.isRackAware(&c.req), Elsewhere: p.redirected, Nearest: p.preferred,
 		},
 	})
-	return s
 }
 
 // gather queries the shards until there is enough data for a response. It returns false if the
 // connection closes first.
 func (c *fetchCall) gather(req *server.Request) bool {
-	failed := c.shards == 0
+	failed := c.shards == 0 && !c.session.HasIdle()
 	for i := range c.parts {
 		switch c.parts[i].code {
 		case kafka.ErrNone:
@@ -266,7 +260,7 @@ func (c *fetchCall) gather(req *server.Request) bool {
 	start := c.h.cfg.Clock.Mono()
 	c.h.fetchMemory.Trim(start)
 	deadline := start.Add(min(millis(c.req.maxWaitMs), waitMax))
-	for c.shards > 0 {
+	for c.shards > 0 || c.session.HasIdle() {
 		c.query(minBytes)
 		sum, stop := c.collect(minBytes)
 		now := c.h.cfg.Clock.Mono()
@@ -302,8 +296,10 @@ func (c *fetchCall) gather(req *server.Request) bool {
 			return false
 		}
 		req.Waited(now)
+		c.addChanged()
 	}
 	c.unwatch()
+	c.sortParts()
 	return true
 }
 
@@ -321,18 +317,17 @@ func (c *fetchCall) query(minBytes int64) {
 }
 
 // collect reads the shards' results. It returns the available bytes and whether a result ends the
-// wait immediately. It also records which shards may have watches.
+// wait immediately.
 func (c *fetchCall) collect(minBytes int64) (sum int64, stop bool) {
-	for s, f := range c.sends {
-		if f == nil || len(f.Parts) == 0 {
+	for _, f := range c.sends {
+		if f == nil {
 			continue
 		}
-		available := int64(0)
-		urgent := false
 		for i := range f.Parts {
 			from := &f.Parts[i]
 			p := &c.parts[from.Index]
 			p.result, p.code = from.Answer, from.Answer.Code
+			p.standing = from.Standing
 			if p.redirected = from.Answer.Elsewhere; p.redirected {
 				p.result.Available, stop = 0, true
 				continue
@@ -341,39 +336,29 @@ func (c *fetchCall) collect(minBytes int64) (sum int64, stop bool) {
 				p.code = kafka.ErrKafkaStorageError
 				stop = true
 			}
-			available += from.Answer.Available
 			sum += min(from.Answer.Available, int64(max(p.maxBytes, 1)))
-			urgent = urgent || from.Answer.EndsWait()
+			stop = stop || from.Answer.EndsWait()
 			if p.code == kafka.ErrNotLeaderOrFollower || p.code == kafka.ErrFencedLeaderEpoch {
 				p.leader = c.h.newestImage().Partition(p.handle.ID)
-			}
-		}
-		stop = stop || urgent
-		if f.Watch && !urgent && available < minBytes {
-			switch c.watched {
-			case watchedNone, s:
-				c.watched = s
-			default:
-				c.watched = watchedMany
 			}
 		}
 	}
 	return sum, stop
 }
 
-// unwatch cancels the watches that the shards may still have. It does not wait for the shards.
+// unwatch cancels the watches of a fetch without a session. Those of a session end with it, or when they
+// fire.
 func (c *fetchCall) unwatch() {
-	if c.watched == watchedNone {
+	if c.wait != c.ownWait {
 		return
 	}
-	for s, f := range c.sends {
-		if f == nil || len(f.Parts) == 0 || c.watched >= 0 && c.watched != s {
-			continue
+	c.wait.Unwatch(func(yield func(*shard.Handle) bool) {
+		for _, f := range c.sends {
+			for i := 0; f != nil && f.Watching && i < len(f.Parts); i++ {
+				if !yield(f.Parts[i].Handle) {
+					return
+				}
+			}
 		}
-		u := &shard.Unwatch{Wait: c.wait, Handles: make([]*shard.Handle, len(f.Parts))}
-		for i := range f.Parts {
-			u.Handles[i] = f.Parts[i].Handle
-		}
-		u.Send()
-	}
+	})
 }

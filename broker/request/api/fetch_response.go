@@ -153,7 +153,7 @@ func (e *fetchEncoder) Unread(chunk int, at int64, err error) { e.extents[chunk/
 // Sent implements server.Streamed.
 func (e *fetchEncoder) Sent() {
 	for _, x := range e.extents {
-		x.Release()
+		x.Recycle()
 	}
 	clear(e.extents)
 	clear(e.chunks)
@@ -337,14 +337,15 @@ func (e *fetchEncoder) endpoints(c *fetchCall) {
 			leaders = append(leaders, p.leader)
 		}
 	}
-	e.w.raw(nodeEndpointsTag(c.h.leaderEndpoints(leaders, c.listener)))
+	e.w.nodeEndpointsTag(c.h.leaderEndpoints(leaders, c.listener))
 }
 
 // nodeEndpointsTag encodes the tagged fields of a response whose tag 0 is the list of node
 // endpoints.
-func nodeEndpointsTag(ends []endpoint) []byte {
+func (w *writer) nodeEndpointsTag(ends []endpoint) {
 	if len(ends) == 0 {
-		return []byte{0}
+		w.noTags()
+		return
 	}
 	body := writer{flexible: true}
 	body.count(len(ends))
@@ -355,10 +356,8 @@ func nodeEndpointsTag(ends []endpoint) []byte {
 		body.nullString(e.rack)
 		body.noTags()
 	}
-	w := writer{flexible: true}
 	w.uvarint(1)
 	w.uvarint(0)
 	w.uvarint(len(body.dst))
 	w.raw(body.dst)
-	return w.dst
 }

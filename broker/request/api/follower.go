@@ -44,6 +44,8 @@ type followerConn struct {
 	timer    clock.Timer
 	session  *fetchsession.Follower
 
+	reports []*shard.DurableReports // by shard index; belongs to the reader
+
 	mu      sync.Mutex
 	waiting []*followerFetch // decoded and waiting for a response
 
@@ -86,6 +88,7 @@ func (h *Handler) followerFetch(req *server.Request, c *fetchCall) (server.Body,
 		c.follower = &followerConn{
 			h: h, conn: req.Conn, listener: c.listener, timer: h.cfg.Clock.NewTimer(0),
 			session: h.followers.Open(req.Conn),
+			reports: make([]*shard.DurableReports, h.cfg.Manager.Shards()),
 			sends:   make([]*shard.FollowerFetch, h.cfg.Manager.Shards()),
 		}
 		c.follower.timer.Stop()
@@ -193,7 +196,8 @@ func (h *Handler) durableReport(req *server.Request) error {
 	if req.Version != 0 || !h.cfg.Settings.BetweenBrokers(req.Conn.Listener.Name) {
 		return server.Refused{Text: "DurableReport requires version 0 and the inter-broker listener"}
 	}
-	var report kafka.DurableReport
+	report := h.reports.Get()
+	defer h.reports.Put(report)
 	if err := report.ReadFrom(req.Body); err != nil {
 		return malformed(req, err)
 	}
@@ -201,9 +205,10 @@ func (h *Handler) durableReport(req *server.Request) error {
 	if !ok || call.follower == nil {
 		return nil // there is no session yet, and the first fetch carries all positions
 	}
-	call.follower.session.Report(&report)
+	call.follower.session.Report(report)
 	session := call.follower.session.Wait()
-	sends := make([]*shard.DurableReports, h.cfg.Manager.Shards())
+	sends := call.follower.reports
+	defer clear(sends)
 	for i := range report.Positions {
 		p := &report.Positions[i]
 		handle := h.cfg.Manager.Find(p.ID)
@@ -212,7 +217,8 @@ func (h *Handler) durableReport(req *server.Request) error {
 		}
 		s := handle.ShardIndex()
 		if sends[s] == nil {
-			sends[s] = &shard.DurableReports{Session: session}
+			sends[s] = h.shardReports.Get()
+			sends[s].Session, sends[s].Home = session, &h.shardReports
 		}
 		sends[s].Parts = append(sends[s].Parts, shard.ReportPart{Handle: handle, Position: replica.Position{
 			Broker: report.Broker, BrokerEpoch: report.BrokerEpoch, LeaderEpoch: p.LeaderEpoch, LEO: p.LEO, LastEpoch: p.LastEpoch,

@@ -31,6 +31,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/protocol/operation"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
@@ -156,6 +157,9 @@ type Handler struct {
 	budgets map[*logdir.Dir]*dirBudgets
 	// freeParts holds the part lists of finished Produce messages, as *[]shard.ProducePart.
 	freeParts sync.Pool
+	// The messages that followers cause between fetches.
+	reports      reuse.Pool[kafka.DurableReport]
+	shardReports reuse.Pool[shard.DurableReports]
 
 	shares *leader.Service
 	// fetchMemory holds the batches that are examined or copied for consumers.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
@@ -22,8 +23,8 @@ const (
 	// sessionsBytesMax is the memory limit for all sessions. A full fetch that would exceed it gets
 	// no session.
 	sessionsBytesMax = 64 << 20
-	// sessionPartitionBytes is the approximate memory that a session uses per partition.
-	sessionPartitionBytes = 192
+	// sessionPartitionBytes is the approximate memory that a session uses per partition, with its watch.
+	sessionPartitionBytes = 256
 )
 
 // Cache holds the incremental fetch sessions (KIP-227) of a broker.
@@ -55,10 +56,13 @@ type fetchSession struct {
 	closed  atomic.Bool
 
 	// The remaining fields belong to the fetch that holds busy.
-	epoch int32
-	parts map[Key]*Partition
-	order []*Partition
-	bytes int64
+	epoch  int32
+	parts  map[Key]*Partition
+	active []*Partition
+	ranks  uint64 // the highest rank of a partition
+	view   View
+	wait   *shard.FetchWait
+	bytes  int64
 }
 
 // NewCache returns a Cache for the given number of sessions. If maxBytes is not 0, it lowers their memory limit.
@@ -146,16 +150,28 @@ func (s *Cache) create(r *Request, useIDs bool) Context {
 	now := s.clock.Mono()
 	var b [4]byte
 	s.entropy.Read(b[:])
+	var evicted []*fetchSession
+	defer func() { // without the lock, because it takes time for each partition
+		for _, fs := range evicted {
+			fs.free()
+		}
+	}()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	added := int64(len(r.Partitions)) * sessionPartitionBytes
 	for len(s.sessions) >= bound.Of("session.slots", s.slots, 1, 2) || s.bytes.Load()+added > s.bytesMax {
-		if !s.evictOldest(now) {
+		oldest := s.evictOldest(now)
+		if oldest == nil {
 			mark.Hit("session.no-slot")
 			return Context{}
 		}
+		if oldest.close() {
+			s.bytes.Add(-oldest.bytes)
+			evicted = append(evicted, oldest)
+		}
 	}
 	fs := &fetchSession{useIDs: useIDs, used: now, epoch: bound.Raise[int32]("session.consumer-epoch", 1, math.MaxInt32), parts: make(map[Key]*Partition)}
+	fs.wait = shard.NewFetchWait()
 	fs.id = int32(binary.BigEndian.Uint32(b[:]) & math.MaxInt32)
 	for fs.id == 0 || s.sessions[fs.id] != nil {
 		fs.id = (fs.id + 1) & math.MaxInt32
@@ -165,21 +181,20 @@ func (s *Cache) create(r *Request, useIDs bool) Context {
 	return Context{cache: s, id: fs.id, session: fs}
 }
 
-// evictOldest evicts the least recently used session if it has been idle long enough.
-func (s *Cache) evictOldest(now clock.Mono) bool {
+// evictOldest unlinks and returns the least recently used session if it has been idle long enough.
+func (s *Cache) evictOldest(now clock.Mono) *fetchSession {
 	front := s.byUse.Front()
 	if front == nil {
-		return false
+		return nil
 	}
 	oldest := front.Value.(*fetchSession)
 	if now.Sub(oldest.used) < bound.Of("session.idle-ns", sessionEvictAfter, 20*time.Millisecond, time.Second) {
-		return false
+		return nil
 	}
 	s.unlink(oldest)
-	s.close(oldest)
 	mark.Hit("session.evicted")
 	s.evicted++
-	return true
+	return oldest
 }
 
 // unlink removes a session from the map and the LRU list. The caller must hold the lock.
@@ -195,23 +210,28 @@ func (s *Cache) remove(id int32) {
 		s.unlink(fs)
 	}
 	s.mu.Unlock()
-	if fs != nil {
-		s.close(fs)
+	if fs != nil && fs.close() {
+		s.drop(fs)
 	}
 }
 
-// close closes a session that has been unlinked. A fetch that is using the session finishes first.
-func (s *Cache) close(fs *fetchSession) {
+// close closes a session that has been unlinked, and reports whether the caller must drop it. Otherwise, a
+// fetch is using the session, and drops it at its end.
+func (fs *fetchSession) close() bool {
 	fs.closed.Store(true)
-	if fs.busy.CompareAndSwap(false, true) {
-		s.drop(fs)
-	}
+	return fs.busy.CompareAndSwap(false, true)
 }
 
 // drop frees the memory of a session. The caller must hold busy and never release it.
 func (s *Cache) drop(fs *fetchSession) {
 	s.bytes.Add(-fs.bytes)
-	fs.bytes, fs.parts, fs.order = 0, nil, nil
+	fs.free()
+}
+
+// free removes the partitions and their watches.
+func (fs *fetchSession) free() {
+	fs.unwatch(fs.inOrder())
+	fs.bytes, fs.parts, fs.active = 0, nil, nil
 }
 
 // Len returns the number of sessions.

@@ -1,8 +1,11 @@
 package fetchsession
 
 import (
+	"slices"
+
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/broker/partition/shard"
 )
 
 // Key identifies a partition in a session.
@@ -20,20 +23,25 @@ type Partition struct {
 	MaxBytes  int32
 	Epoch     int32
 	LastEpoch int32
+	// Handle is the replica that the latest fetch has queried, or nil. It may have a watch of the session.
+	Handle *shard.Handle
 
 	sent     bool
 	hw       int64
 	logStart int64
-	gone     bool
+	activity activity
+	rank     uint64 // the position in the session's order
 }
 
-// Update applies the request's changes and returns the session's partitions in order. The fetch must
-// have a session, and must not modify the result.
-func (x *Context) Update(r *Request) []*Partition {
+// Update applies the request's changes and returns the session's active partitions in any order. The fetch
+// must have a session, and must not modify the result.
+func (x *Context) Update(r *Request, view View) []*Partition {
 	if !x.session.update(x.cache, r) {
 		x.cache.remove(x.id)
 	}
-	return x.session.order
+	x.session.adopt(view)
+	x.Changed()
+	return x.session.active
 }
 
 // update applies the request's additions, changes and removals. It skips partitions that would
@@ -58,8 +66,9 @@ func (fs *fetchSession) update(s *Cache, r *Request) bool {
 			fs.bytes += cost
 			sp = &Partition{Key: key}
 			fs.parts[key] = sp
-			fs.order = append(fs.order, sp)
+			fs.moveToEnd(sp)
 		}
+		fs.activate(sp)
 		sp.Offset, sp.MaxBytes, sp.Epoch, sp.LastEpoch = a.Offset, a.MaxBytes, a.Epoch, a.LastEpoch
 	}
 	if len(r.Forgotten) > 0 {
@@ -71,22 +80,18 @@ func (fs *fetchSession) update(s *Cache, r *Request) bool {
 // forget removes partitions from the session.
 func (fs *fetchSession) forget(s *Cache, r *Request) {
 	freed := int64(0)
+	gone := make([]*Partition, 0, 16)
 	for _, f := range r.Forgotten {
 		key := Key{Topic: string(r.Topics[f.Topic].Name), ID: r.Topics[f.Topic].ID, Index: f.Index}
 		if sp := fs.parts[key]; sp != nil {
-			sp.gone = true
+			sp.activity = forgotten
+			gone = append(gone, sp)
 			delete(fs.parts, key)
 			freed += int64(sessionPartitionBytes + len(key.Topic))
 		}
 	}
-	kept := fs.order[:0]
-	for _, sp := range fs.order {
-		if !sp.gone {
-			kept = append(kept, sp)
-		}
-	}
-	clear(fs.order[len(kept):])
-	fs.order = kept
+	fs.active = slices.DeleteFunc(fs.active, func(sp *Partition) bool { return sp.activity == forgotten })
+	fs.unwatch(gone)
 	fs.bytes -= freed
 	s.bytes.Add(-freed)
 }
@@ -109,19 +114,13 @@ func (sp *Partition) hasUpdate(code kafka.ErrorCode, result *replica.FetchAnswer
 	return !same || result.Diverging.Epoch >= 0
 }
 
-// Rotate moves the partitions with records behind the others. at returns the i-th partition from the
-// caller's copy of the result of Update.
-func (x *Context) Rotate(at func(i int) (sp *Partition, hasRecords bool)) {
-	if !x.incremental {
-		return
-	}
-	order, next := x.session.order, 0
-	for _, behind := range [...]bool{false, true} {
-		for i := range order {
-			if sp, hasRecords := at(i); hasRecords == behind {
-				order[next] = sp
-				next++
+// unwatch removes the session's watches of partitions.
+func (fs *fetchSession) unwatch(parts []*Partition) {
+	fs.wait.Unwatch(func(yield func(*shard.Handle) bool) {
+		for _, sp := range parts {
+			if sp.Handle != nil && !yield(sp.Handle) {
+				return
 			}
 		}
-	}
+	})
 }

@@ -9,22 +9,57 @@ import (
 	"github.com/moldau/moldau/clock/manual"
 )
 
-// Partitions that returned records move to the end, so that a busy partition cannot keep the others
-// out of full responses.
-func TestPartitionsWithRecordsMoveToTheEnd(t *testing.T) {
-	var order []*Partition
-	for i := range int32(4) {
-		sp := &Partition{Key: Key{Topic: "t", Index: i}}
-		order = append(order, sp)
+// sessionOf runs the fetches of one session.
+type sessionOf struct {
+	t     *testing.T
+	cache *Cache
+	next  Request
+	view  View
+}
+
+// fetch requests some partitions and settles all active ones with the given outcomes, or else as Watched.
+// It returns those in the order of the response.
+func (s *sessionOf) fetch(outcomes map[int32]Outcome, requested ...int32) (examined []int32) {
+	r := s.next
+	r.Version = 13
+	r.Topics = []Topic{{ID: kafka.UUID{1}}}
+	for _, index := range requested {
+		r.Partitions = append(r.Partitions, Requested{Index: index})
 	}
-	before := slices.Clone(order)
-	x := Context{session: &fetchSession{order: order}, incremental: true}
-	x.Rotate(func(i int) (*Partition, bool) { return before[i], i == 0 || i == 2 })
-	for i, want := range []int32{1, 3, 0, 2} {
-		if got := x.session.order[i].Key.Index; got != want {
-			t.Errorf("position %d has partition %d, want %d", i, got, want)
+	x, code := s.cache.Begin(&r)
+	if code != kafka.ErrNone {
+		s.t.Fatal(code)
+	}
+	defer x.End()
+	parts := slices.SortedFunc(slices.Values(x.Update(&r, s.view)), Compare)
+	x.Settle(func(i int) (*Partition, Outcome) {
+		examined = append(examined, parts[i].Key.Index)
+		if outcome, given := outcomes[parts[i].Key.Index]; given {
+			return parts[i], outcome
+		}
+		return parts[i], Watched
+	})
+	s.next = Request{SessionID: x.ID(), SessionEpoch: r.SessionEpoch + 1}
+	return examined
+}
+
+// A fetch examines only the partitions that may have changed. Those that returned records move to the end,
+// so that a busy partition cannot keep the others out of full responses.
+func TestFetchesExamineActivePartitionsInTurn(t *testing.T) {
+	s := &sessionOf{t: t, cache: NewCache(1, 0, manual.New(), manual.NewEntropy(1))}
+	expect := func(step string, got []int32, want ...int32) {
+		t.Helper()
+		if !slices.Equal(got, want) {
+			t.Fatalf("%s: examined %v, want %v", step, got, want)
 		}
 	}
+	expect("full fetch", s.fetch(map[int32]Outcome{0: Pending, 1: Pending, 2: Pending}, 0, 1, 2, 3, 4), 0, 1, 2, 3, 4)
+	expect("backlog", s.fetch(map[int32]Outcome{0: Served, 1: Pending, 2: Served}), 0, 1, 2)
+	expect("after records, with a new offset", s.fetch(nil, 3), 1, 3, 0, 2)
+	expect("all idle", s.fetch(nil))
+	s.view.MetadataOffset++
+	s.next.Forgotten = []Forgotten{{Index: 3}}
+	expect("new metadata", s.fetch(nil), 1, 4, 0, 2)
 }
 
 // A new session evicts the least recently used session if that session has been idle long enough.

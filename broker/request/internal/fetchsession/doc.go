@@ -2,6 +2,8 @@
 //
 // Consumers share a [Cache], which limits the number of sessions and their memory. A consumer's
 // session outlives its connection. Only one fetch at a time uses a session, and no fetch waits for one.
+// A fetch examines only the session's active partitions. The others are idle until the request, the metadata or
+// their replica changes.
 //
 // A [Follower] session belongs to one connection, and [Followers] allows one connection per broker.
 // The session tracks which partitions have changed, so that idle partitions cost nothing.

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
@@ -493,9 +494,6 @@ func (c *committer) queueMark(p *Partition) {
 
 func (c *committer) addCompletion(p *Partition, d seglog.Done) {
 	if b := p.bound.Load(); b != nil {
-		if b.box.commit == nil {
-			b.box.commit = make([]Completion, 0, max(1, len(c.turnOf)))
-		}
 		b.box.commit = append(b.box.commit, Completion{Key: b.key, Done: d})
 	}
 }
@@ -504,9 +502,8 @@ func (c *committer) addCompletion(p *Partition, d seglog.Done) {
 func (c *committer) send() {
 	for _, b := range c.d.outboxes() {
 		if len(b.commit) > 0 {
-			list := b.commit
-			b.commit = nil
-			b.sink.DiskDone(list)
+			b.sink.DiskDone(b.commit)
+			b.commit = reuse.Emptied(b.commit)
 		}
 	}
 }

@@ -15,7 +15,7 @@ type Completion struct {
 }
 
 // Sink receives completions. A shard posts them to its inbox. DiskDone is called from worker
-// goroutines, must not block, and takes ownership of the slice. The completions of one replica
+// goroutines, must not block, and must not keep the slice. The completions of one replica
 // arrive in order across all calls.
 type Sink interface {
 	DiskDone(completions []Completion)

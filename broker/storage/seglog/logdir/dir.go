@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/tail"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
@@ -58,6 +59,7 @@ type Dir struct {
 	callers   sync.WaitGroup // calls that create or remove directories, and replays; Close waits for them
 	exchanges sync.WaitGroup // running cleaner exchanges; Close waits for them first
 
+	extents       reuse.Pool[Extent]
 	orderLists    sync.Pool // of *[]Order, between Submit and the append lane
 	boxList       atomic.Pointer[[]*outbox]
 	err           atomic.Pointer[error]

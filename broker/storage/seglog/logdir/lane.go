@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/base/inbox"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
@@ -200,9 +201,6 @@ func (l *lane) failOpWith(p *Partition, op *seglog.Op, err error) {
 // addCompletion queues a completion until the end of the turn.
 func (l *lane) addCompletion(p *Partition, d seglog.Done) {
 	if b := p.bound.Load(); b != nil {
-		if b.box.lane == nil {
-			b.box.lane = make([]Completion, 0, max(1, len(l.touched)))
-		}
 		b.box.lane = append(b.box.lane, Completion{Key: b.key, Done: d})
 	}
 }
@@ -211,9 +209,8 @@ func (l *lane) addCompletion(p *Partition, d seglog.Done) {
 func (l *lane) sendCompletions() {
 	for _, b := range l.d.outboxes() {
 		if len(b.lane) > 0 {
-			list := b.lane
-			b.lane = nil
-			b.sink.DiskDone(list)
+			b.sink.DiskDone(b.lane)
+			b.lane = reuse.Emptied(b.lane)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir/segfile"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/base/reuse"
 )
 
 // Extent is a range of whole batches in one file. It keeps the file open until Release, even if its
@@ -23,8 +24,11 @@ type Extent struct {
 
 	s      *segment
 	cuts   int64
-	memory *memory       // set instead of s if the bytes are not in a segment
-	found  segfile.Range // embedded so that a read allocates once
+	home   *reuse.Pool[Extent] // may be nil
+	memory *memory             // set instead of s if the bytes are not in a segment
+	// These are embedded so that a read allocates nothing else.
+	found  segfile.Range
+	reader segfile.Reader
 }
 
 // Valid reports whether the bytes are still those that the plan allowed, which holds if no
@@ -42,6 +46,12 @@ func (e *Extent) Release() {
 		e.s.release()
 	}
 	e.s, e.File = nil, nil
+}
+
+// Recycle is like Release, and lets a later read reuse the Extent. Nobody may read even its offsets afterwards.
+func (e *Extent) Recycle() {
+	e.Release()
+	e.home.Put(e)
 }
 
 // Read finds the bytes that plan allows: whole batches of one segment, starting with the batch that
@@ -88,7 +98,8 @@ func (p *Partition) read(segs []*segment, plan seglog.ReadPlan) (*Extent, error)
 	if i < 0 {
 		return nil, fmt.Errorf("read %s-%d at offset %d: %w", p.topic, p.id.Partition, plan.From, ErrOutOfRange)
 	}
-	if plan.Start.Segment < 0 || segs[i].cleaned {
+	searches := plan.Start.Segment < 0 || segs[i].cleaned
+	if searches {
 		plan.Start = p.ends.find(segs[i], plan.From, cuts)
 	}
 	for ; i < len(segs) && segs[i].base < plan.UpTo; i++ {
@@ -98,6 +109,8 @@ func (p *Partition) read(segs []*segment, plan seglog.ReadPlan) (*Extent, error)
 		}
 		if e != nil {
 			e.cuts = cuts
+		}
+		if e != nil && searches { // otherwise the log probably knows the position of the next read too
 			p.ends.note(e)
 		}
 		if found {
@@ -136,10 +149,12 @@ func (p *Partition) readSegment(s *segment, plan *seglog.ReadPlan) (e *Extent, f
 		}
 		return nil, false, err
 	}
-	e = &Extent{File: f, s: s}
-	r := s.reader(p.d.files, f, size)
-	r.SkipHoles()
-	found, err = r.Find(&e.found, plan)
+	e = p.d.extents.Get()
+	*e = Extent{File: f, s: s, home: &p.d.extents}
+	e.reader = s.reader(p.d.files, f, size)
+	e.reader.SkipHoles()
+	found, err = e.reader.Find(&e.found, plan)
+	e.reader = segfile.Reader{}
 	e.Off, e.Len, e.Next = e.found.Off, e.found.Len, e.found.Next
 	if err != nil || !found || e.Len == 0 {
 		e.Release()

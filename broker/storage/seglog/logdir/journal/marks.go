@@ -101,10 +101,15 @@ func EncodeMarksEntry(b []byte, e *MarksEntry) []byte {
 	return b
 }
 
-// EncodeMarks builds the file from encoded entries.
+// EncodeMarks builds the file from encoded entries. It calls entries twice.
 func EncodeMarks(h MarksHead, count int, entries func(yield func([]byte) bool)) []byte {
 	be := binary.BigEndian
-	b := be.AppendUint32(nil, marksMagic)
+	size := 32 // the head and the checksum
+	entries(func(e []byte) bool {
+		size += len(e)
+		return true
+	})
+	b := be.AppendUint32(make([]byte, 0, size), marksMagic)
 	b = be.AppendUint16(b, marksVersion)
 	b = be.AppendUint16(b, 0)
 	b = be.AppendUint64(b, h.Generation)

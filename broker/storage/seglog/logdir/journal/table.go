@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
@@ -15,6 +16,8 @@ type Table struct {
 	Changed bool
 
 	entries map[kafka.TopicPartition]*tableEntry
+	// sorted holds the entries in the file's order. It is nil after a partition was added or removed.
+	sorted []*tableEntry
 }
 
 type tableEntry struct {
@@ -37,12 +40,14 @@ func (t *Table) Put(e *MarksEntry, cuts int64) {
 	if t.entries == nil {
 		t.entries = map[kafka.TopicPartition]*tableEntry{}
 	}
-	entry := &tableEntry{bytes: EncodeMarksEntry(nil, e), end: end, last: last, cuts: cuts, writtenEnd: -1}
-	if old := t.entries[e.Id]; old != nil {
-		entry.writtenEnd = old.writtenEnd
-		entry.writtenCuts = old.writtenCuts
+	entry := t.entries[e.Id]
+	if entry == nil {
+		entry = &tableEntry{writtenEnd: -1}
+		t.entries[e.Id] = entry
+		t.sorted = nil
 	}
-	t.entries[e.Id] = entry
+	entry.bytes = EncodeMarksEntry(entry.bytes[:0], e)
+	entry.end, entry.last, entry.cuts = end, last, cuts
 	t.Changed = true
 }
 
@@ -59,6 +64,7 @@ func (t *Table) Written() {
 func (t *Table) Remove(id kafka.TopicPartition) {
 	if t.entries[id] != nil {
 		delete(t.entries, id)
+		t.sorted = nil
 		t.Changed = true
 	}
 }
@@ -80,14 +86,14 @@ func (t *Table) Closes(id kafka.TopicPartition, next, cuts int64) bool {
 // Encode returns the contents of the file. It sorts the entries, so equal tables produce equal
 // files.
 func (t *Table) Encode() []byte {
-	ids := make([]kafka.TopicPartition, 0, len(t.entries))
-	for id := range t.entries { //det:ok sorted below
-		ids = append(ids, id)
+	if t.sorted == nil {
+		for _, id := range slices.SortedFunc(maps.Keys(t.entries), CompareIDs) {
+			t.sorted = append(t.sorted, t.entries[id])
+		}
 	}
-	slices.SortFunc(ids, CompareIDs)
-	return EncodeMarks(t.Head, len(ids), func(yield func([]byte) bool) {
-		for _, id := range ids {
-			yield(t.entries[id].bytes)
+	return EncodeMarks(t.Head, len(t.sorted), func(yield func([]byte) bool) {
+		for _, entry := range t.sorted {
+			yield(entry.bytes)
 		}
 	})
 }
