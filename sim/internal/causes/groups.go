@@ -45,10 +45,33 @@ func (f *failure) lastOfMember(match func(*exchange) bool) *exchange {
 
 // confirmation returns the latest response that proves the membership and renews the session, or nil.
 // A coordinator that is loading or deposed proves nothing.
-func (f *failure) confirmation() *exchange {
-	log := f.log()
-	return f.lastOfMember(func(x *exchange) bool {
-		return (x.is(heartbeats...) || x.is(kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat)) && !x.leaves() && f.active(log, x)
+func (f *failure) confirmation() *exchange { return f.lastOfMember(f.confirms) }
+
+func (f *failure) confirms(x *exchange) bool {
+	renews := x.is(heartbeats...) || x.is(kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat)
+	return renews && !x.leaves() && f.active(f.log(), x)
+}
+
+// expiredByDeposed holds if a replaced coordinator has missed the member's heartbeats for a whole session
+// before it learned of its successor, and was then elected again. Its record of the removal is then committed.
+func (f *failure) expiredByDeposed(session timeout) bool {
+	return slices.ContainsFunc(f.Replicas, func(r *replica) bool {
+		if !r.of(f.log()) {
+			return false
+		}
+		there := f.lastOfMember(func(x *exchange) bool { return x.node == r.Node && f.confirms(x) })
+		if there == nil {
+			return false
+		}
+		epoch := f.epochAt(r.Node, f.log(), there.sent)
+		i := slices.IndexFunc(r.States, func(s state) bool { return s.At > there.sent && s.LeaderEpoch > epoch })
+		if i <= 0 || !r.States[i-1].Leading || r.States[i-1].LeaderEpoch != epoch {
+			return false
+		}
+		until := r.States[i].At
+		measured := f.measuredMs(r.Node, there.sent, until)
+		return f.hadState(r.Node, f.log(), until, f.at, func(s state) bool { return s.Leading && s.LeaderEpoch > epoch }) &&
+			f.hadView(r.Node, there.sent, until, func(v view) bool { return measured >= session(r.Node, v) })
 	})
 }
 
@@ -71,7 +94,8 @@ func notMember(f *failure) bool {
 	if kind, modern := groupTypes[joined.key]; modern {
 		session = f.groupSetting(kind+".session.timeout.ms", 45_000)
 	}
-	return f.elapsedOnCoordinator(confirmed.sent, session) || f.missedRebalance(joined) || generationLost(f)
+	expired := f.elapsedOnCoordinator(confirmed.sent, session) || f.expiredByDeposed(session)
+	return expired || f.missedRebalance(joined) || generationLost(f)
 }
 
 // groupTypes holds the name of each heartbeat's group type in the settings.
