@@ -40,7 +40,7 @@ const (
 func DegradedMinority() harness.Scenario {
 	return harness.Scenario{
 		Name:   "degraded-minority",
-		Weight: 3,
+		Weight: 7,
 		About: "a minority of the nodes has closed ports, broken, lossy, distant or flapping links, " +
 			"a wrong MTU, slow or hung disks, or pauses, until the end: clients keep making progress, " +
 			"and the changes of leaders end",
@@ -63,6 +63,9 @@ func DegradedMinority() harness.Scenario {
 			case 3:
 				layout = draws.ThreeNodes
 				script = func(s *harness.Stage) { flapLink(s, seen) }
+			case 4, 5:
+				layout = draws.ThreeNodes
+				script = func(s *harness.Stage) { dropControllersLargePackets(s, seen) }
 			}
 			replicas := layout.Voters
 			g := &harness.Generator{Draw: d, Plan: harness.Plan{FullSize: true, Nodes: layout.NodeConfigs(d.Rand), Net: draws.LAN(d.Rand)}}

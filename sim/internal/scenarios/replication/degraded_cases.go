@@ -99,3 +99,18 @@ func flapLink(s *harness.Stage, seen *decisions) {
 	}
 	seen.expectCalm(s, ends)
 }
+
+// dropControllersLargePackets gives the active controller a wrong MTU. Its heartbeats and small probes still
+// succeed, so only missing progress shows the fault.
+func dropControllersLargePackets(s *harness.Stage, seen *decisions) {
+	if !s.Next(s.Between(harness.ApartFirst, harness.FirstFaultBy)) {
+		return
+	}
+	b := &badNode{Stage: s, node: s.Controller()}
+	s.World.Trace("inject", "degraded-minority: mtu "+b.node.Host)
+	seen.restart()
+	b.dropLargePackets()
+	demandProgress(s, 1)
+	s.World.Sleep(requestsWithin, nil)
+	seen.expectCalm(s, append(b.others, b.node))
+}
