@@ -85,7 +85,8 @@ func parseOptions(args []string) (options, error) {
 	var o options
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	only := f.String("only", "", "comma-separated parts to run: "+strings.Join(allParts(), ", ")+" (default: all)")
-	names := f.String("scenarios", "", "comma-separated loads for the production, defaults, latency, decoders, compare and cluster parts: "+strings.Join(scenarioNames(), ",")+" (default: all)")
+	names := f.String("scenarios", "", "comma-separated loads for the production, defaults, latency, decoders, "+
+		"compare and cluster parts: "+strings.Join(scenarioNames(), ",")+" (default: all)")
 	cases := f.String("cases", "", "comma-separated cases for the failover, groups, compact, streams, guarded and nexmark parts: "+strings.Join(allCases(), ",")+" (default: all)")
 	drivers := f.String("drivers", "", "comma-separated clients for the defaults part: replay,franz,java (default: all)")
 	nodes := f.String("nodes", "", "comma-separated cluster sizes for the defaults and latency parts and for -baseline: 1,3 (default: both)")
@@ -171,8 +172,12 @@ func (o *options) pickSystems(drivers, nodes, also string) (err error) {
 
 // allParts returns the parts in execution order.
 func allParts() []string {
-	return []string{partProduction, partDefaults, partLatency, partLimited, partDecoders, partSoak, partCompare, partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover, partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares, partTiered, partMirrors, partGuarded,
-		partNexmark, partNexmarkDefaults, partNexmarkPartitions, partNexmarkLive}
+	return []string{
+		partProduction, partDefaults, partLatency, partLimited, partDecoders, partSoak, partCompare,
+		partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover,
+		partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares,
+		partTiered, partMirrors, partGuarded, partNexmark, partNexmarkDefaults, partNexmarkPartitions, partNexmarkLive,
+	}
 }
 
 func allCases() []string {
@@ -207,7 +212,9 @@ func chosen(all []load.Scenario, names []string, scale float64) (out []load.Scen
 // scenarioNames returns the scenario names of all parts.
 func scenarioNames() []string {
 	var names []string
-	for _, s := range slices.Concat(load.ProductionScenarios(), load.TrafficScenarios(), load.SingleScenarios(0), load.LatencyScenarios(), load.Scenarios(), load.ClusterScenarios()) {
+	all := slices.Concat(load.ProductionScenarios(), load.TrafficScenarios(), load.SingleScenarios(0),
+		load.LatencyScenarios(), load.Scenarios(), load.ClusterScenarios())
+	for _, s := range all {
 		if !slices.Contains(names, s.Name) {
 			names = append(names, s.Name)
 		}

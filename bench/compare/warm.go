@@ -16,7 +16,8 @@ const warmPartitionsMax = 100
 // name a driver are short, and a small fraction of them would spend the warm-up on creating topics. So would a
 // small fraction of a paced load with several consumers.
 func warmSlice(s load.Scenario) float64 {
-	if s.Driver != "" && s.PerSecond == 0 || s.Kind == load.Paced && s.Consumers > 1 {
+	unthrottled := s.Driver != "" && s.PerSecond == 0
+	if unthrottled || (s.Kind == load.Paced && s.Consumers > 1) {
 		return 0.25
 	}
 	return 0.05

@@ -99,7 +99,8 @@ func (j *JVM) produce(t Target, s Scenario, topic string, measure Measure) (Resu
 	clients := slices.Repeat([]string{strings.Join(producer, "\t")}, s.producers())
 	for i := range s.Consumers {
 		consumer := append([]string{
-			"consumer", topic, fmt.Sprint(s.Records), "bootstrap.servers=" + servers, fmt.Sprint("group.id=", topic, "-", i),
+			"consumer", topic, fmt.Sprint(s.Records),
+			"bootstrap.servers=" + servers, fmt.Sprint("group.id=", topic, "-", i),
 		}, t.JavaClient...)
 		clients = append(clients, strings.Join(consumer, "\t"))
 	}

@@ -155,7 +155,7 @@ func (p *pacer) send(ctx context.Context, plan schedule, n int64, acks chan<- ac
 }
 
 // read consumes n records and checks that each partition is in order and has no gaps.
-func (p *pacer) read(ctx context.Context, t tail, plan schedule, n int64, add func(latency time.Duration)) error {
+func (p *pacer) read(ctx context.Context, t tail, plan schedule, n int64, add func(time.Duration)) error {
 	for seen := int64(0); seen < n; {
 		poll, cancel := context.WithTimeout(ctx, stallTimeout)
 		fetched := t.PollFetches(poll)

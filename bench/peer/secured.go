@@ -53,8 +53,8 @@ const scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule req
 func (g *Guard) MoldauCluster(binary, data string, n int) (*Cluster, error) {
 	return g.cluster("moldau", data, n, func(id int, dir string, a securedNode, controllers []string) (*Server, error) {
 		command := []string{
-			binary, "start", "--node-id", fmt.Sprint(id), "--data", dir, "--voters", voters(controllers), "--http", a.http,
-			"--set", "moldau.http.metrics.token.file=" + g.token,
+			binary, "start", "--node-id", fmt.Sprint(id), "--data", dir, "--voters", voters(controllers),
+			"--http", a.http, "--set", "moldau.http.metrics.token.file=" + g.token,
 		}
 		for _, s := range g.clusterSettings(a) {
 			command = append(command, "--set", s)

@@ -160,7 +160,8 @@ func (e emitter) topics(s *Snapshot) {
 		e.counter(topicMetrics+"bytesin_total", "Bytes received from producers.", t.BytesIn, "topic", t.Name)
 		e.counter(topicMetrics+"bytesout_total", "Bytes sent to consumers.", t.BytesOut, "topic", t.Name)
 		e.counter(topicMetrics+"totalproducerequests_total", "Produce requests, counted once per partition.", t.ProduceRequests, "topic", t.Name)
-		e.counter(topicMetrics+"totalfetchrequests_total", "Fetch requests, counted once per partition that is not idle.", t.Fetches, "topic", t.Name)
+		e.counter(topicMetrics+"totalfetchrequests_total",
+			"Fetch requests, counted once per partition that is not idle.", t.Fetches, "topic", t.Name)
 	}
 	e.counter(topicMetrics+"bytesrejected_total", "Bytes in rejected record batches.", s.BytesRejected)
 	e.counter(topicMetrics+"failedproducerequests_total", "Failed Produce requests, counted once per partition.", s.FailedProduce)

@@ -111,7 +111,8 @@ func TestAWriteIsOneCallAndKeepsNoMemory(t *testing.T) {
 	defer listener.Close()
 	go func() {
 		dialed, _ := network.Dial("node:1", 0, nil)
-		_, _ = New(0).Client(dialed, &tls.Config{InsecureSkipVerify: true}).Handshake(time.Minute) // the server reports a failure
+		client := New(0).Client(dialed, &tls.Config{InsecureSkipVerify: true})
+		_, _ = client.Handshake(time.Minute) // the server reports a failure
 	}()
 	accepted, err := listener.Accept()
 	if err != nil {

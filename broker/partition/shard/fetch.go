@@ -148,7 +148,8 @@ func (f *Fetch) on(s *Shard) {
 	f.Watching = f.Watch && !urgent && f.Wait.sum.Load()+available < f.Wait.minBytes.Load()
 	for i := range f.Parts {
 		p := &f.Parts[i]
-		w := watcher{wait: f.Wait, use: f.Wait.use.Load(), ask: p.Ask, seen: p.Answer.Available, standing: standingFor(p)}
+		w := watcher{wait: f.Wait, use: f.Wait.use.Load(), ask: p.Ask, seen: p.Answer.Available}
+		w.standing = standingFor(p)
 		p.Standing = w.standing.key != nil
 		if f.Watching || p.Standing {
 			p.Handle.watchers.put(w)

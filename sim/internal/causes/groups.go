@@ -70,7 +70,8 @@ func (f *failure) expiredByDeposed(session timeout) bool {
 		}
 		until := r.States[i].At
 		measured := f.measuredMs(r.Node, there.sent, until)
-		return f.hadState(r.Node, f.log(), until, f.at, func(s state) bool { return s.Leading && s.LeaderEpoch > epoch }) &&
+		reelected := func(s state) bool { return s.Leading && s.LeaderEpoch > epoch }
+		return f.hadState(r.Node, f.log(), until, f.at, reelected) &&
 			f.hadView(r.Node, there.sent, until, func(v view) bool { return measured >= session(r.Node, v) })
 	})
 }
