@@ -196,7 +196,8 @@ so dashboards built for Apache Kafka also work. Group coordinators report consum
 The console shows [charts, slow requests and flame graphs](../how-to/find-why-it-is-slow.md). Set ´moldau.pyroscope.url´ to
 [push the profiles to Pyroscope](../how-to/profile-a-node.md#send-profiles-to-pyroscope) too.
 
-´curl http://127.0.0.1:9644/debug/slow´ lists the last 100 requests that took 250 ms or longer. Each entry has the client's address and a breakdown of the time:
+A node's path [´/debug/slow´](../how-to/profile-a-node.md) lists the last 100 requests that took 250 ms or longer.
+Each entry has the client's address and a breakdown of the time:
 
 - Request queue: waiting to be processed.
 - Local: processing on this node.

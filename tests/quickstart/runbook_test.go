@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/testkit/hosts"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // runbookPage has sh blocks for a generated cluster. tests/recovery runs its bash blocks on other clusters, and
@@ -43,10 +44,13 @@ func TestOperationsOnGeneratedCluster(t *testing.T) {
 		p.expect("curl -fsS --cacert cluster/ca.pem https://"+address+":8443/readyz", true, "")
 		p.expect("ssh kafka1 ls /srv/moldau/data", true, "meta.properties")
 		p.followOperationsPages()
+		p.followConsole()
 
 		p.expect("moldau topic create events -c remote.storage.enable=true && moldau topic create logs && "+
 			"moldau topic create scratch", true, "")
-		p.startLoad()()
+		stopLoad := p.startLoad()
+		wait.True(t, productionTimeout, "the load has begun", func() bool { return p.written.Load() > 0 })
+		stopLoad()
 		p.expect("moldau backup now && moldau topic delete orders", true, "")
 		p.followRunbook("Deleted topic")
 		at, err := p.try("moldau backup now | awk '{print $NF}' && echo load 0 | moldau produce orders 2>/dev/null")
@@ -76,6 +80,14 @@ func TestOperationsOnGeneratedCluster(t *testing.T) {
 		p.checkWork(names, "restored")
 		p.checkRecords(p.written.Load(), p.written.Load())
 	})
+}
+
+// followConsole runs a command that the console offers for a finding.
+func (p *production) followConsole() {
+	p.expect("moldau config alter broker --config moldau.retention.paused=true", true, "")
+	p.await("curl -fsS --cacert cluster/ca.pem -u admin:$(sed -n s/^admin.password=//p cluster/secrets.properties) "+
+		`https://kafka1:8443/api/clusters/primary/health | grep -o '"moldau config alter[^"]*paused[^"]*"' >offered`, "")
+	p.expect(`head -1 offered | tr -d '"' | sh && ! moldau config describe broker | grep paused`, true, "")
 }
 
 // damageBackup loses all hosts and the object of one large record, and checks that a restore stops.

@@ -153,6 +153,7 @@ func checkMarker(name, clusterID string) error {
 		return fmt.Errorf("%w: it belongs to the cluster %s, and this is the cluster %s. Keep the store, because it may hold that cluster's only backup. "+
 			"If this node belongs to that cluster, mount its disk, or --join the cluster with new log directories. "+
 			"If all disks of that cluster are lost, start with new log directories, --restore with this URL, and a new moldau.store.url. "+
+			"For a cluster from 'moldau cluster init', give --restore and --store to that command. "+
 			"For a separate cluster, use another bucket or prefix", ErrWrongStore, cluster, clusterID)
 	}
 	return nil

@@ -31,7 +31,8 @@ replication factor. The command uses the newest restore point that has the topic
 first. It never overwrites a topic.
 
 The topic rejects producers and consumers until it is complete. If the command is interrupted, run
-it again to continue. To restore a whole cluster, use 'moldau start --restore'.
+it again to continue. To restore a whole cluster, use --restore with 'moldau cluster init' or
+'moldau start'.
 
 --timeout limits each request, and not the restore.`,
 		Example: `  moldau backup restore --topic orders --groups
@@ -93,7 +94,8 @@ func restoreTopic(a *clikit.App, o topicrestore.Options, allowPartial bool) erro
 
 func completeOptions(o *topicrestore.Options, configs []string) (err error) {
 	if o.Topic == "" {
-		return clikit.Usagef("--topic is required; to restore a whole cluster, use 'moldau start --restore'")
+		return clikit.Usagef("--topic is required; to restore a whole cluster, " +
+			"use 'moldau cluster init --restore' or 'moldau start --restore'")
 	}
 	if o.Replicas < 0 || o.Replicas > math.MaxInt16 {
 		return clikit.Usagef("--replicas must be between 1 and %d", math.MaxInt16)

@@ -34,7 +34,8 @@ If it is still running, it registers again: stop it, and run the command again.`
 		if len(d.ids) > 0 {
 			if err := d.run(ctx); err != nil {
 				return clikit.Hint(err, errCannotDrain, "add a broker first, or if the broker is lost, "+
-					"abandon its replicas with: moldau kafka-cluster unregister --bootstrap-server ADDRESS --id ID")
+					"abandon its replicas with: moldau kafka-cluster unregister --bootstrap-server ADDRESS --id ID"+
+					" (add --command-config FILE on a secured cluster)")
 			}
 		}
 		if *d.dryRun {

@@ -162,6 +162,21 @@ func TestRestore(t *testing.T) {
 		"--dir=trial", "--name=trial", "--hosts=127.0.0.1", "--restore=s3://bucket/prod")
 }
 
+func TestRestoreDuringRotation(t *testing.T) {
+	w := newWorkspace(t)
+	w.run("", "--hosts=a,b,c", "--domains=a,b,c,d", "--store=s3://bucket/prod")
+	r := w.newRotator()
+	w.enter(r, started)
+	restore := []string{"--restore=s3://bucket/prod", "--store=s3://bucket/prod-2"}
+	w.changesNothing("a rotation is in progress", append(restore, "--replace-hosts=a=d")...)
+	w.write("cluster/hosts/b/install.sh.new", "")
+	w.changesNothing("might start an empty cluster", restore...)
+	w.must(os.Remove("cluster/hosts/b/install.sh.new"))
+	w.run("restore.sh", restore...)
+	w.has(serverOfA, "prod-2", interimSettings)
+	w.has("cluster/hosts/a/secrets.properties", r.state.New[nodeKey])
+}
+
 // The test changes the files and their record to those of an earlier version, and then edits some of them.
 func TestFilesOfEarlierVersion(t *testing.T) {
 	const unitOfA, unitOfB = "cluster/hosts/a/moldau.service", "cluster/hosts/b/moldau.service"

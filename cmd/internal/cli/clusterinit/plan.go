@@ -182,9 +182,13 @@ func (p *plan) checkScopeFlags(o *options) error {
 }
 
 // checkNoRotation rejects a change of a host's files during a rotation, because it would use the wrong secrets.
-// A host that has failed can still be removed.
+// A host that has failed can still be removed, and a lost cluster can be restored with the secrets of that stage.
 func (p *plan) checkNoRotation(s stage) error {
-	if s != idle && slices.ContainsFunc(clikit.SortedKeys(p.writes), isOfHost) {
+	conflicts := func(name string) bool {
+		hasSecret := p.writes[name].mode == secret || path.Base(name) == trustFile
+		return isOfHost(name) && (p.restore == nil || hasSecret)
+	}
+	if s != idle && slices.ContainsFunc(clikit.SortedKeys(p.writes), conflicts) {
 		return fmt.Errorf("a rotation is in progress: '%s' shows how to complete it", s.step().command())
 	}
 	return nil

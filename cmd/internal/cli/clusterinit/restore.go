@@ -101,6 +101,12 @@ func (p *plan) planRestore() error {
 			}
 			continue
 		}
+		script := hostPath(h, "install.sh")
+		if _, isOutdated, _ := p.dir.read(script + newSuffix); isOutdated || p.writes[script+newSuffix].text != "" {
+			const format = "%s has been edited, and might start an empty cluster: merge its new version, or delete it " +
+				"and run 'moldau cluster init --repair'"
+			return fmt.Errorf(format, p.dir.path(script))
+		}
 		dropIn, err := systemd.Unit{Arguments: p.restoreFlagsOf(h)}.Once()
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -146,7 +147,15 @@ func listCommand(a *clikit.App) *cobra.Command {
 					e.Services[service] = redact.URL(e.Services[service])
 				}
 				marker := map[bool]string{true: "*", false: " "}[e.Current]
-				entries, rows = append(entries, e), append(rows, []string{marker, name, e.Brokers, e.User, e.Services["registry"], e.Services["connect"], e.Services["sql"]})
+				row := []string{marker, name, e.Brokers, e.User}
+				for _, service := range []string{"registry", "connect", "sql"} {
+					cell := e.Services[service]
+					if first, _, isList := strings.Cut(cell, ","); isList {
+						cell = first + ",..."
+					}
+					row = append(row, cell)
+				}
+				entries, rows = append(entries, e), append(rows, row)
 			}
 			return a.Print(entries, nil, func() error {
 				return a.Table([]string{"CURRENT", "NAME", "BROKERS", "USER", "REGISTRY", "CONNECT", "SQL"}, rows)
