@@ -86,7 +86,7 @@ $(AREAS:%=test-%): test-%:
 
 test-sim test-all: export HISTORIES ?= all
 # The timeout applies to each package. These areas have packages that can take more than the default of 30 minutes.
-test-kubernetes test-sql test-all: export TEST_TIMEOUT ?= 90m
+test-install test-kubernetes test-sql test-all: export TEST_TIMEOUT ?= 90m
 test-sim: sim-ci sim-race explore-ci
 
 test-all: sim-ci sim-race explore-ci compat ## all tests of all areas

@@ -224,12 +224,16 @@ func (p *production) checkConverters() {
 
 	p.expect(onAll("sudo -u moldau sh -c \"mkdir -p "+files+" && echo line >"+files+"in.txt\""), true, "")
 	writeFile(p.t, filepath.Join(p.dir, "source.properties"),
-		"name=lines\nconnector.class=file-source\ntopic=lines\nvalue.converter=avro\nfile="+files+"in.txt\n")
+		"name=lines\nconnector.class=file-source\ntopic=lines\nvalue.converter=string\nfile="+files+"in.txt\n")
 	p.await("moldau connector create source.properties; moldau connector status lines; true",
 		"moldau acl add --allow moldau-connect --operation write --topic lines")
 	p.expect("moldau acl add --allow moldau-connect --producer --topic lines", true, "")
-	p.await("moldau connector restart lines; timeout 10 moldau consume lines --schema -n 1", "line")
-	p.expect("moldau connector delete avro && moldau connector delete lines", true, "")
+	p.expect("moldau connector delete lines && sed -i 's/=string/=avro/; s/name=lines/name=typed/' source.properties",
+		true, "")
+	p.expect("moldau connector create source.properties", true, "")
+	p.await("moldau schema list", "lines-value")
+	p.await("timeout 10 moldau consume lines --schema -e", `"line"`)
+	p.expect("moldau connector delete avro && moldau connector delete typed", true, "")
 }
 
 // checkProfiles reads the profiles of one host through the console of another. Each process must itself
