@@ -73,7 +73,7 @@ const allAnomalies = `
 	epoch-above epoch-end-beyond epoch-end-long epoch-end-short epoch-missed newest-missed session-differs session-omitted
 	session-stranger tiered time-beyond time-missed time-not-first time-wrong
 	cut-committed elected-damaged elected-doubtful elected-outside eligible-dropped eligible-kept leader-epoch-back leader-lacks not-durable strange-member two-leaders
-	share-invented share-lost share-redelivered share-two-holders
+	share-invented share-lost share-out-of-order share-redelivered share-two-holders
 	commit-undone effect-never effect-twice fenced-for-nothing skipped-read torn-transaction
 	corrupt deposed images-differ late left-behind metadata-replaced no-progress not-in-sync outlived replica-differs replica-lacks stuck two-entries two-epochs two-offices thrown-out unavailable unserved ok`
 

@@ -220,6 +220,7 @@ func (s *script) body(op *history.Op, a args) {
 		}
 	case history.KindShareFetch, history.KindShareAck, history.KindShareStart:
 		op.Share = &history.Share{Group: "g", Member: op.Client, Limit: 5, Start: a.num("start", 0)}
+		op.Share.Ordered = a.has("ordered")
 		for _, text := range a.list("got") {
 			r := s.got(text)
 			op.Share.Records = append(op.Share.Records, history.ShareRecord{

@@ -28,6 +28,7 @@ type shareKey struct {
 //   - No record is delivered by a request that starts after its acceptance or rejection was confirmed.
 //   - No record is delivered to a second member while the first member holds it.
 //   - No record is lost: each is acknowledged or reaches the delivery limit, in time and before the group's start offset passes it.
+//   - In an ordered group, no record is delivered before its predecessor is complete.
 func checkShares(r *run) {
 	lives := map[shareKey]*shareLife{}
 	var keys []shareKey
@@ -61,6 +62,9 @@ func checkShares(r *run) {
 		if op.Share != nil && op.Outcome != history.OutcomeFailed && !drained[op.Share.Group] {
 			drained[op.Share.Group] = true
 			r.shareDrained(op.Share.Group, op.Share.Limit, lives)
+			if op.Share.Ordered {
+				r.shareOrder(op.Share.Group, op.Share.Limit, lives)
+			}
 		}
 	}
 }

@@ -12,7 +12,9 @@ type Share struct {
 	Group  string `json:"group"`
 	Member string `json:"member"`
 	// Limit is the group's delivery limit.
-	Limit   int16         `json:"limit"`
+	Limit int16 `json:"limit"`
+	// Ordered reports that the group has always had moldau.share.order=key.
+	Ordered bool          `json:"ordered,omitzero"`
 	Records []ShareRecord `json:"records,omitempty"`
 	// Start is the offset below which the group delivers no record. Only KindShareStart has it.
 	Start int64 `json:"start,omitzero"`

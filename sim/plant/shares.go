@@ -46,5 +46,23 @@ func shares() []Plant {
 			About: "a new share coordinator keeps the first state of each share partition",
 			Edits: []Edit{{state + "machine.go", "Machine.Replay", "case !e.Update:", "case !e.Update && old == nil:"}},
 		},
+		{
+			Name: "share-order-frees-whole-key", Scenario: "ordered-shares", By: by,
+			About: "a complete record frees all waiting records of its key, instead of the next one",
+			Edits: []Edit{{window + "order.go", "Window.settle", "delete(freed, k.key)", ""}},
+		},
+		{
+			Name: "share-order-backoff-frees-key", Scenario: "ordered-shares", By: by,
+			About: "a record does not block its key during its backoff",
+			Edits: []Edit{{window + "order.go", "Window.settle", "if k.waits && len(freed) > 0",
+				"if !k.waits && k.key != noKey && runs.at(k.offset).parked() {\nfreed[k.key] = true\n}\n" +
+					"if k.waits && len(freed) > 0"}},
+		},
+		{
+			Name: "share-order-keys-not-reloaded", Scenario: "ordered-shares", By: by,
+			About: "a new leader does not read the keys of the records that its predecessor has delivered",
+			Edits: []Edit{{window + "order_acquire.go", "choice.admitRecord", "if waits := w.order.add(r.Key);",
+				"key := r.Key\nif is.count > 0 {\nkey = nil\n}\nif waits := w.order.add(key);"}},
+		},
 	}
 }

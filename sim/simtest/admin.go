@@ -98,6 +98,29 @@ func (c *Cluster) createTopics() error {
 	return nil
 }
 
+// configureGroups sets the group properties of the configuration.
+func (c *Cluster) configureGroups() error {
+	for _, group := range slices.Sorted(maps.Keys(c.cfg.Groups)) {
+		resource := kmsg.IncrementalAlterConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
+		}
+		for _, name := range slices.Sorted(maps.Keys(c.cfg.Groups[group])) {
+			resource.Configs = append(resource.Configs,
+				kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(c.cfg.Groups[group][name])})
+		}
+		request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+		request.Resources = append(request.Resources, resource)
+		response, err := call[*kmsg.IncrementalAlterConfigsResponse](c, c.brokers[0], 1, request)
+		if err != nil {
+			return err
+		}
+		if err := codeError(response.Resources[0].ErrorCode, response.Resources[0].ErrorMessage); err != nil {
+			return fmt.Errorf("cannot configure group %q: %w", group, err)
+		}
+	}
+	return nil
+}
+
 // offsetsPartition returns the partition of __consumer_offsets that stores a group, or nil. Its
 // leader is the group's coordinator.
 func offsetsPartition(image *metaimage.Image, group string) *metaimage.Partition {

@@ -39,6 +39,8 @@ type Config struct {
 	Topics map[string]int
 	// Properties holds broker properties, such as group.initial.rebalance.delay.ms.
 	Properties map[string]string
+	// Groups holds the properties of groups by their IDs, such as moldau.share.order.
+	Groups map[string]map[string]string
 	// Settle is the time without new effects that a verdict waits for, so that it includes late
 	// duplicates. Zero means five seconds.
 	Settle time.Duration
@@ -144,6 +146,9 @@ func (c *Cluster) start() error {
 		}
 	}
 	if err := c.createTopics(); err != nil {
+		return err
+	}
+	if err := c.configureGroups(); err != nil {
 		return err
 	}
 	if err := c.awaitHealthy(); err != nil {

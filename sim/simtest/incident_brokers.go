@@ -33,7 +33,16 @@ func (c *Cluster) led(n *node, name string, id kafka.UUID, partition int32) stri
 
 // matchRead matches a fetch response with records, and returns their partition.
 func (c *Cluster) matchRead(x *exchange) string {
-	if response, ok := x.response().(*kmsg.FetchResponse); ok {
+	switch response := x.response().(type) {
+	case *kmsg.ShareFetchResponse:
+		for _, topic := range response.Topics {
+			for _, p := range topic.Partitions {
+				if name := c.led(x.node, "", topic.TopicID, p.Partition); name != "" && len(p.Records) > 0 {
+					return name
+				}
+			}
+		}
+	case *kmsg.FetchResponse:
 		for _, topic := range response.Topics {
 			for _, p := range topic.Partitions {
 				if name := c.led(x.node, topic.Topic, topic.TopicID, p.Partition); name != "" && len(p.RecordBatches) > 0 {

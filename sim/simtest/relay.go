@@ -146,6 +146,7 @@ func decodeRequest(frame []byte) (clientID string, request kmsg.Request) {
 	}
 	switch kmsg.Key(key) {
 	case kmsg.Produce, kmsg.Fetch, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.JoinGroup, kmsg.ConsumerGroupHeartbeat:
+	case kmsg.ShareFetch:
 	default:
 		return clientID, nil
 	}

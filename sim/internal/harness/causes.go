@@ -15,6 +15,7 @@ import (
 var withCauses = []string{
 	"everything", "mixed", "groups", "idempotent", "retention", "topic-config-changes", "cluster", "bursts-during-failover",
 	"tiered", "tiered-transactions", "tiered-unclean", "shares", "queues", "consumer-groups", "group-migration", "streams-groups",
+	"ordered-shares",
 	"transactions", "unclean-transactions", "compacted-transactions", "id-expiry", "encryption", "self-repair", "compacted-replicas", "records-deleted", "replicas-move",
 }
 

@@ -18,6 +18,7 @@ var calmScenarios = [...]string{
 	"everything", "compacted-transactions", "cluster", "transactions", "id-expiry", "retention", "records-deleted", "reconfigure-and-reassign", "topic-deletion",
 	"compaction", "compacted-replicas", "tiered", "tiered-transactions", "tiered-unclean",
 	"groups", "consumer-groups", "group-migration", "group-lifecycles", "streams-groups", "shares",
+	"ordered-shares",
 }
 
 const (

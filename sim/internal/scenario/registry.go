@@ -122,6 +122,7 @@ func Clusters() []harness.Scenario {
 		lib.mirrored,
 		lib.backups,
 		groups.Shares(),
+		groups.OrderedShares(),
 		groups.Queues(),
 		lib.encrypted,
 		storage.SelfRepair(),

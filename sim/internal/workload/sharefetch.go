@@ -140,7 +140,7 @@ func (m *sharer) decide(s *shareSession, p actor.Part, renews, reads bool) (acks
 func (m *sharer) begin(kind history.Kind, l *actor.Link, p actor.Part, records []history.ShareRecord) *history.Op {
 	op := &history.Op{
 		Client: m.Env.Name, Node: l.Node, Kind: kind, Topic: hex.EncodeToString(p.Topic[:]), Partition: p.Number,
-		Share: &history.Share{Group: m.Group, Member: m.id, Limit: m.Limit, Records: records},
+		Share: &history.Share{Group: m.Group, Member: m.id, Limit: m.Limit, Ordered: m.Ordered, Records: records},
 	}
 	m.Env.Recorder.Begin(op)
 	return op
@@ -175,6 +175,9 @@ func (m *sharer) take(s *shareSession, x *shareExchange, p actor.Part, got *kmsg
 			r.Fetch = op.ID
 			s.held[p] = append(slices.DeleteFunc(s.held[p], func(o history.ShareRecord) bool { return o.Offset == offset }), r)
 		}
+	}
+	if m.Ordered && len(records) > len(op.Share.Records) {
+		m.Env.Recorder.Fail(m.Env.Name, "a ShareFetch response of an ordered group has records that were not acquired")
 	}
 	slices.SortFunc(s.held[p], func(a, b history.ShareRecord) int { return cmp.Compare(a.Offset, b.Offset) })
 	m.Env.Recorder.Answered(op, got.ErrorCode, at)

@@ -24,6 +24,8 @@ type Sharer struct {
 	Limit      int16
 	MaxRecords int32 `range:"1,2147483647"`
 	Exact      bool  // use the acquire mode record_limit
+	// Ordered reports that Configs has moldau.share.order=key.
+	Ordered bool
 	// Naps, Deaths and Leaves are the chances per thousand steps that the member pauses for longer
 	// than its locks last, vanishes, or leaves in an orderly way. It then returns with a new ID.
 	Naps, Deaths, Leaves int

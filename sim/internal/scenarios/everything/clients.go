@@ -54,7 +54,7 @@ func (c *combination) addConsumerGroups() {
 
 func (c *combination) addShareGroups() {
 	c.ProvenBy("share-groups", "group-stable group=q ")
-	groups.Share(c.Generator, 2)
+	groups.Share(c.Generator, 2, !c.Has("cluster-level") && c.Rand.IntN(2) == 0) // the order needs the newest level
 	c.switchVersion(metaimage.FeatureShareVersion, 2)
 }
 
