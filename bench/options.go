@@ -38,6 +38,7 @@ const (
 	partTiered       = "tiered"
 	partMirrors      = "mirrors"
 	partShares       = "shares"
+	partOrdered      = "ordered"
 	partGuarded      = "guarded"
 	partNexmark      = "nexmark"
 
@@ -175,7 +176,7 @@ func allParts() []string {
 	return []string{
 		partProduction, partDefaults, partLatency, partLimited, partDecoders, partSoak, partCompare,
 		partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover,
-		partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares,
+		partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares, partOrdered,
 		partTiered, partMirrors, partGuarded, partNexmark, partNexmarkDefaults, partNexmarkPartitions, partNexmarkLive,
 	}
 }

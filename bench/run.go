@@ -77,7 +77,7 @@ func run(ctx context.Context, o options) (err error) {
 		partDefaults:   s.defaults, partLatency: s.defaults, partLimited: s.limited, partDecoders: s.decoders, partSoak: s.soak,
 		partFloor: s.floor, partGroups: s.groups, partTiered: s.tiered, partMirrors: s.mirrors,
 		partFailover: s.failover, partSteady: s.steady, partRegistry: s.schemas, partCompact: s.compact, partStreams: s.streams,
-		partTransactions: s.transactions, partShares: s.shares, partGuarded: s.guarded,
+		partTransactions: s.transactions, partShares: s.shares, partOrdered: s.ordered, partGuarded: s.guarded,
 		partNexmark: s.nexmark(partNexmark, nexmark.Base), partNexmarkDefaults: s.nexmark(partNexmarkDefaults, nexmark.Defaults),
 		partNexmarkPartitions: s.nexmark(partNexmarkPartitions, nexmark.Spread), partNexmarkLive: s.nexmark(partNexmarkLive, nexmark.Live),
 	}

@@ -40,6 +40,12 @@ func FindTools(root string) (Kafka, error) { return find(root, "tools") }
 // FindFlink is like FindKafka for Flink SQL.
 func FindFlink(root string) (Kafka, error) { return find(root, "flink") }
 
+// FindClients is like FindKafka for Kafka's Java client.
+func FindClients(root string) (Kafka, error) { return find(root, "clients") }
+
+// FindParallelConsumer is like FindKafka for Confluent's Parallel Consumer.
+func FindParallelConsumer(root string) (Kafka, error) { return find(root, "parallel-consumer") }
+
 func find(root, project string) (Kafka, error) {
 	java, err := exec.LookPath("java")
 	if err != nil {
