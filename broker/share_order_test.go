@@ -134,7 +134,9 @@ func TestOrderNeedsTheClusterLevel(t *testing.T) {
 	resp := n.client().roundTrip(&kmsg.IncrementalAlterConfigsRequest{
 		Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g",
-			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "moldau.share.order", Value: new("key")}},
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+				{Name: "moldau.share.order", Value: new("key")},
+			},
 		}},
 	}).(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
 	if resp.ErrorCode != int16(kafka.ErrInvalidConfig) || !strings.Contains(*resp.ErrorMessage, "cluster level 5") {

@@ -441,7 +441,7 @@ func Rows() []Row {
 		{
 			Name: "TagShareOrder", Kind: MessageTag, Number: 10401, Since: "0.6.0",
 			Messages:   []string{"DescribeShareGroupOffsetsResponse.Groups.Topics.Partitions"},
-			Purpose:    "accompanies TagShareInFlight for a group that is ordered by key, and names what blocks its keys.",
+			Purpose:    "accompanies TagShareInFlight for a group that is ordered by key, with its blockers.",
 			Encoding:   "`shareapi.Order` as JSON.",
 			Permission: "DESCRIBE on GROUP, DESCRIBE on TOPIC. The keys need READ on TOPIC.",
 		},
