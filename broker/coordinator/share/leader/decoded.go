@@ -43,7 +43,9 @@ type decoded struct {
 	window.Batch
 	header batch.Header
 	// body holds the decrypted and decompressed records, or the whole batch if it is malformed.
-	body []byte
+	body    []byte
+	largest int // the size of the largest record
+	delays  []window.Delay
 
 	p       *partition
 	view    view
@@ -60,7 +62,7 @@ func decodedSize(body []byte, records int) int {
 func (f *fetch) decode(p *partition, h batch.Header, raw []byte, reserve func(bytes int) bool) (*decoded, error) {
 	d := &decoded{header: h, p: p, view: f.set.view()}
 	d.Range = window.Range{First: h.BaseOffset, Last: h.LastOffset()}
-	if cached := f.s.decoded.get(p, d.view, d.First); cached != nil && cached.header == h {
+	if cached := f.cached(p, h); cached != nil {
 		return cached, reserved(reserve, cached.size())
 	}
 	err := f.s.cfg.Host.Body(h, raw, func(body []byte) error {
@@ -84,6 +86,14 @@ func (f *fetch) decode(p *partition, h batch.Header, raw []byte, reserve func(by
 	return d, nil
 }
 
+// cached returns the decoded form of a batch, or nil. Compaction may have changed the batch at its offsets.
+func (f *fetch) cached(p *partition, h batch.Header) *decoded {
+	if d := f.s.decoded.get(p, f.set.view(), h.BaseOffset); d != nil && d.header == h {
+		return d
+	}
+	return nil
+}
+
 func reserved(reserve func(bytes int) bool, bytes int) error {
 	if !reserve(bytes) {
 		return errNoMemory
@@ -105,9 +115,10 @@ func (d *decoded) index() {
 		if key := lastHeader(&r, d.view.keyHeader); key != nil {
 			record.Key = key
 		}
-		if d.view.ordered {
-			record.DueMs = delays.dueOf(&r)
+		if record.DueMs = delays.dueOf(&r); record.DueMs != 0 && !d.view.ordered {
+			d.delays = append(d.delays, window.Delay{Offset: r.Offset, DueMs: record.DueMs})
 		}
+		d.largest = max(d.largest, r.Size)
 		d.Records = append(d.Records, record)
 		position += r.Size
 	}

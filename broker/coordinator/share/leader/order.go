@@ -8,7 +8,6 @@ import (
 	"github.com/moldau/moldau/broker/coordinator/share/window"
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/seglog"
-	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
 // This file acquires the records of a group that is ordered by key (ADR 0158).
@@ -46,7 +45,7 @@ func (f *fetch) acquireOrdered(pt *part, plan seglog.ReadPlan, records int64) (m
 		signal(p.kick) // there may be new timers or archived records, which the write of an acquisition covers
 		return moved, nil
 	}
-	pt.Extent = c.response()
+	pt.Extent = f.respond(pt, c.batches)
 	return moved, nil
 }
 
@@ -109,10 +108,7 @@ func (c *collection) skipTo(offset int64) {
 
 // read adds the wanted batches of one read of the log.
 func (c *collection) read() error {
-	plan := c.plan
-	if from := c.wanted[0].First; from != plan.From {
-		plan.From, plan.Start = from, seglog.Unknown()
-	}
+	plan := planFrom(c.plan, c.wanted[0].First)
 	var stored int
 	sc, err := c.f.scanLog(c.pt, plan, c.wanted, func(bytes int) bool {
 		stored = bytes
@@ -147,27 +143,6 @@ func (c *collection) read() error {
 		c.add(d)
 	}
 	return nil
-}
-
-// response returns the batches with the acquired records.
-func (c *collection) response() *logdir.Extent {
-	parts, size := make([][]window.Range, len(c.batches)), 0
-	for i, d := range c.batches {
-		if parts[i], _ = acquiredIn(c.pt.Acquired, d.Range); parts[i] != nil {
-			size += d.sparseSize(parts[i])
-		}
-	}
-	pool := &c.f.s.unsent
-	out := pool.Borrow(size)
-	for i, d := range c.batches {
-		if parts[i] != nil {
-			out = d.appendSparse(out, parts[i])
-		}
-	}
-	c.f.held += cap(out)
-	ext := logdir.MemoryExtent(nil, -1, nil, func() {})
-	ext.Replace(out, pool.Return)
-	return ext
 }
 
 // reserve claims memory beside that of the acquired records. If it is not available, the fetch waits for

@@ -223,6 +223,18 @@ func TestResponsesContainOnlyAcquiredRecords(t *testing.T) {
 	}
 }
 
+// Only the first fetch from a large batch needs the memory for that batch.
+func TestFewRecordsComeFromTheCache(t *testing.T) {
+	run(t, config.Map{"moldau.share.delay.header": "at"}, func(w *world) {
+		w.produceKeys("x x,at=1h " + strings.Repeat("x ", 100))
+		a, m := w.open("a"), &memory{scarce: true, held: 1000}
+		w.wantFetch(a, "0-0#1", exactly(1))
+		if w.wantFetch(a, "2-3#1", exactly(2), func(f *Fetch) { f.Memory = m }); m.waits != 0 {
+			t.Errorf("the fetch has waited for memory %d times", m.waits)
+		}
+	})
+}
+
 func TestUnorderedGroupGetsMostlyAcquiredBatchesUnchanged(t *testing.T) {
 	run(t, nil, func(w *world) {
 		for range 3 {

@@ -40,7 +40,7 @@ type partition struct {
 	stateEpoch  int32              // owned by run
 	epochs      []state.EpochStart // of the log, which do not change within a leader epoch; owned by run
 	checkedAt   clock.Mono         // see releaseDeleted; owned by run
-	acquiring   longlock.Lock      // held by a fetch of an ordered group while it reads and acquires
+	acquiring   longlock.Lock      // held by acquireOrdered and acquireFew
 	decoded     []*decoded         // by offset; guarded by s.decoded.mu
 
 	mu       sync.Mutex

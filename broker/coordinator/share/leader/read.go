@@ -97,29 +97,25 @@ func (f *fetch) scanLog(pt *part, plan seglog.ReadPlan, wanted []window.Range, r
 	return sc, nil
 }
 
-// acquireFrom reads one partition without a lock and then acquires what is still available. It
-// reports whether the lowest available offset has changed.
+// acquireFrom acquires records of one partition. It reports whether the lowest available offset has changed.
 func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (moved bool, err error) {
-	if f.set.Ordered {
+	switch {
+	case f.set.Ordered:
 		return f.acquireOrdered(pt, plan, records)
+	case f.Exact && records <= fewRecords:
+		return f.acquireFew(pt, plan, records)
 	}
+	return f.acquireStored(pt, plan, records)
+}
+
+// acquireStored reads the log without the partition's mutex, and then acquires what is still available.
+func (f *fetch) acquireStored(pt *part, plan seglog.ReadPlan, records int64) (moved bool, err error) {
 	sc, err := f.scanLog(pt, plan, pt.wanted, f.reserve)
 	if sc == nil {
 		return false, err
 	}
 	ext := sc.reader.ext
-	pt.p.change(f.set, func(w *window.Window, now window.Now) {
-		if !f.ss.closed.Load() {
-			demand := window.Demand{Member: f.ss.member.id, MaxRecords: records, BatchSize: f.BatchSize, Exact: f.Exact}
-			pt.Acquired = w.Acquire(f.paced(demand, &sc.found), &sc.found, &f.set.rules, now)
-			pt.p.totals.Acquired += count(pt.Acquired)
-		}
-		next := w.Wanted(nil, 1, &f.set.rules)
-		moved = len(next) == 0 || next[0].First != plan.From
-	})
-	if len(sc.found.Delays) > 0 || len(pt.Acquired) == 0 {
-		signal(pt.p.kick) // there may be new timers or archived records
-	}
+	moved = f.acquireFound(pt, &sc.found, records)
 	if len(pt.Acquired) == 0 {
 		ext.Release()
 		return moved, nil
@@ -132,6 +128,24 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 	ext.Len = int64(len(f.trim(pt, kept)))
 	pt.Extent = ext
 	return moved, nil
+}
+
+// acquireFound locks the available records of verified batches. It reports whether the lowest available
+// offset has changed.
+func (f *fetch) acquireFound(pt *part, found *window.Found, records int64) (moved bool) {
+	pt.p.change(f.set, func(w *window.Window, now window.Now) {
+		if !f.ss.closed.Load() {
+			demand := window.Demand{Member: f.ss.member.id, MaxRecords: records, BatchSize: f.BatchSize, Exact: f.Exact}
+			pt.Acquired = w.Acquire(f.paced(demand, found), found, &f.set.rules, now)
+			pt.p.totals.Acquired += count(pt.Acquired)
+		}
+		next := w.Wanted(nil, 1, &f.set.rules)
+		moved = len(next) == 0 || next[0].First != found.From
+	})
+	if len(found.Delays) > 0 || len(pt.Acquired) == 0 {
+		signal(pt.p.kick) // there may be new timers or archived records
+	}
+	return moved
 }
 
 // reader copies the batches of an extent into memory as they are needed. It reads each byte once.

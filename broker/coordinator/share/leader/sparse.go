@@ -3,6 +3,7 @@ package leader
 import (
 	"github.com/moldau/moldau/broker/coordinator/share/window"
 	"github.com/moldau/moldau/broker/storage/batch"
+	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/base/invariant"
 )
 
@@ -70,6 +71,27 @@ func (d *decoded) appendSparse(dst []byte, parts []window.Range) []byte {
 	return dst
 }
 
+// respond returns the batches with the acquired records.
+func (f *fetch) respond(pt *part, batches []*decoded) *logdir.Extent {
+	parts, size := make([][]window.Range, len(batches)), 0
+	for i, d := range batches {
+		if parts[i], _ = acquiredIn(pt.Acquired, d.Range); parts[i] != nil {
+			size += d.sparseSize(parts[i])
+		}
+	}
+	pool := &f.s.unsent
+	out := pool.Borrow(size)
+	for i, d := range batches {
+		if parts[i] != nil {
+			out = d.appendSparse(out, parts[i])
+		}
+	}
+	f.held += cap(out)
+	ext := logdir.MemoryExtent(nil, -1, nil, func() {})
+	ext.Replace(out, pool.Return)
+	return ext
+}
+
 // trim rewrites the verified and decrypted batches of an unordered group in place. It removes the batches
 // without an acquired offset. A batch stays as it is stored if most of it is acquired, or if that is shorter.
 func (f *fetch) trim(pt *part, batches []byte) (kept []byte) {
@@ -99,9 +121,12 @@ func (f *fetch) worthTrimming(pt *part, h batch.Header, raw []byte, parts []wind
 	if offsets == 0 || 2*offsets > int64(h.LastOffsetDelta)+1 || h.IsControl() {
 		return nil
 	}
-	d, err := f.decode(pt.p, h, raw, f.reserve)
-	if err != nil {
-		return nil
+	d := f.cached(pt.p, h)
+	if d == nil {
+		var err error
+		if d, err = f.decode(pt.p, h, raw, f.reserve); err != nil {
+			return nil
+		}
 	}
 	// Some clients cannot read a batch without records.
 	if size := d.sparseSize(parts); size == batch.HeaderSize || size >= len(raw) {
