@@ -215,6 +215,9 @@ func sameQueue(op *history.Op, group string, p *partition) bool {
 
 // everyLeaderHad reports whether no replica can have deleted or compacted a record of the final log.
 func (r *run) everyLeaderHad(p *partition, a *appended, offset int64) bool {
+	if (&retention{run: r, p: p}).deleted(locatedRecord{offset, a}, r.h.End) {
+		return false // a leader may have applied a DeleteRecords request that its successor never learned of
+	}
 	scanned := slices.ContainsFunc(p.scans, func(op *history.Op) bool { return op.Read.Final })
 	if (!scanned || r.becameTiered(p, r.h.End)) && r.compacted(p, a, offset, r.h.End) {
 		return false // no final scan shows which replicas have compacted it
