@@ -159,11 +159,23 @@ func (e *episode) acquire(m *queueMember, log *queueLog, p *kmsg.ShareFetchRespo
 			}
 			s := r.earliest(&e.queueRules, at.to)
 			e.expect(s.free() && s.until.from <= at.to && a.DeliveryCount == s.count+1, "delivery %d of %+v at %v", a.DeliveryCount, s, at.to)
-			i := slices.IndexFunc(batches, func(b *records.Batch) bool { return b.BaseOffset <= offset && offset <= b.LastOffset() })
-			e.expect(i >= 0 && (r.marker || bytes.Equal(batches[i].Records[offset-batches[i].BaseOffset].Key, r.Key)), "the response omits offset %d", offset)
+			sent := recordAt(batches, offset)
+			e.expect(sent != nil && (r.marker || bytes.Equal(sent.Key, r.Key)), "the response omits offset %d", offset)
 			r.member, r.count, r.until = m.id, a.DeliveryCount, at.after(queueLock)
 		}
 	}
+}
+
+// recordAt returns the record at an offset, or nil. A batch may omit the records that were not acquired.
+func recordAt(batches []*records.Batch, offset int64) *records.Record {
+	for _, b := range batches {
+		for i := range b.Records {
+			if b.BaseOffset+int64(b.Records[i].Delta) == offset {
+				return &b.Records[i]
+			}
+		}
+	}
+	return nil
 }
 
 // decode returns the batches of a response.
