@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/sim/simtest"
 )
 
@@ -307,4 +309,34 @@ func TestSeedDeterminesThePlans(t *testing.T) {
 	if first, again, other := plans(7), plans(7), plans(8); first != again || first == other {
 		t.Errorf("seed 7:\n%s\nseed 7 again:\n%s\nseed 8:\n%s", first, again, other)
 	}
+}
+
+// The fetch of a share consumer triggers the incident, and the group keeps the order through it.
+func TestOrderedQueueSurvivesItsLeader(t *testing.T) {
+	peer.Heavy(t)
+	c := simtest.New(t, simtest.Config{
+		Topics: map[string]int{"t": 1}, Settle: time.Millisecond,
+		Groups: map[string]map[string]string{"g": {"moldau.share.order": "key", "share.auto.offset.reset": "earliest"}},
+	})
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...), kgo.Dialer(c.DialContext), kgo.DefaultProduceTopic("t"),
+		kgo.MetadataMinAge(100*time.Millisecond), kgo.ShareGroup("g"), kgo.ConsumeTopics("t"))
+	must(t, err)
+	defer client.Close()
+	const jobs = 20
+	for job := range jobs {
+		c.Expect("alice", strconv.Itoa(job))
+		must(t, client.ProduceSync(t.Context(), kgo.KeyStringRecord("alice", strconv.Itoa(job))).FirstErr())
+	}
+	must(t, c.Inject(simtest.LeaderKilled))
+	for done := map[int64]bool{}; len(done) < jobs; {
+		for r := range client.PollFetches(t.Context()).RecordsAll() {
+			if r.Offset%2 == 0 && r.DeliveryCount() == 1 {
+				r.Ack(kgo.AckRelease)
+			} else if r.Ack(kgo.AckAccept); !done[r.Offset] {
+				done[r.Offset] = true
+				c.Report("alice", string(r.Value))
+			}
+		}
+	}
+	must(t, c.Verdict(time.Minute).Err())
 }
