@@ -42,10 +42,79 @@ func (b *Broker) InSync() error {
 	return checkLag(brokerLags(b.manager.Load().Image()), b.cfg.Settings.NodeID, false)
 }
 
+// PeersUp is an additional check for a node that a StatefulSet has restarted. A rolling update stops the next node
+// when this one is ready, even if a third one is down. As with InSync, one broker always passes.
+func (b *Broker) PeersUp() error {
+	if err := b.Healthy(); err != nil || !b.cfg.Settings.IsBroker {
+		return err
+	}
+	return checkPeers(b.manager.Load().Image(), b.cfg.Settings.NodeID, b.cfg.Settings.Voters)
+}
+
+// CaughtUp is the readiness check under the operator, which paces restarts itself. Unlike InSync, it never fails
+// because of another broker's lag.
+func (b *Broker) CaughtUp() error {
+	if err := b.Healthy(); err != nil || !b.cfg.Settings.IsBroker {
+		return err
+	}
+	return checkOwnLag(brokerLags(b.manager.Load().Image()), b.cfg.Settings.NodeID)
+}
+
+// checkPeers returns an error while a broker with a vote or a replica is down. Other brokers may have been removed.
+func checkPeers(img *metaimage.Image, self int32, voters []config.Voter) error {
+	if brokers := brokerLags(img); len(brokers) > 0 && brokers[exemptBroker(brokers)].id == self {
+		return nil
+	}
+	for id, broker := range img.Brokers() {
+		if broker.Available() {
+			continue
+		}
+		if slices.ContainsFunc(voters, func(v config.Voter) bool { return v.ID == id }) || hasReplicas(img, id) {
+			return fmt.Errorf("broker %d is down, so no other node may stop", id)
+		}
+	}
+	return nil
+}
+
+func hasReplicas(img *metaimage.Image, id int32) bool {
+	for _, topic := range img.Topics() {
+		for _, p := range topic.Partitions() {
+			if slices.Contains(p.Replicas, id) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkOwnLag returns an error for a lagging broker. If all brokers lag, the oldest one passes.
+func checkOwnLag(brokers []brokerLag, self int32) error {
+	own := slices.IndexFunc(brokers, func(l brokerLag) bool { return l.id == self })
+	switch {
+	case own < 0:
+		return errFenced
+	case brokers[own].behind == 0:
+		return nil
+	case own == 0 && !slices.ContainsFunc(brokers, brokerLag.inSync):
+		return nil
+	}
+	return fmt.Errorf("%d replicas are catching up", brokers[own].behind)
+}
+
+var errFenced = errors.New("the broker is fenced or shutting down")
+
 // brokerLag is the number of a broker's replicas that are not in the ISR.
 type brokerLag struct {
 	id     int32
 	behind int
+}
+
+func (l brokerLag) inSync() bool { return l.behind == 0 }
+
+// exemptBroker returns the index of the broker that stays ready. That is the oldest one in sync, or else the oldest
+// one. The newest broker is no candidate, because a rolling update may be waiting for it.
+func exemptBroker(brokers []brokerLag) int {
+	return max(0, slices.IndexFunc(brokers[:len(brokers)-1], brokerLag.inSync))
 }
 
 // checkLag decides whether lag makes a broker unready. brokers is a result of brokerLags. A starting
@@ -53,11 +122,9 @@ type brokerLag struct {
 func checkLag(brokers []brokerLag, self int32, starting bool) error {
 	own := slices.IndexFunc(brokers, func(l brokerLag) bool { return l.id == self })
 	if own < 0 {
-		return errors.New("the broker is fenced or shutting down")
+		return errFenced
 	}
-	// The exempt broker is the oldest one in sync, or else the oldest one. The newest broker is no
-	// candidate, because a rolling update may be waiting for it.
-	exempt := max(0, slices.IndexFunc(brokers[:len(brokers)-1], func(l brokerLag) bool { return l.behind == 0 }))
+	exempt := exemptBroker(brokers)
 	if own == exempt {
 		return nil
 	}

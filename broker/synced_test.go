@@ -3,6 +3,7 @@ package broker
 import (
 	"testing"
 
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
@@ -62,5 +63,46 @@ func TestLagBlocksStopsAndLeavesOneBrokerReady(t *testing.T) {
 	}
 	if checkLag([]brokerLag{{1, 0}}, 1, true) != nil || checkLag(nil, 1, false) == nil {
 		t.Error("a single broker must be ready unless it is fenced")
+	}
+}
+
+func TestRolloutWaitsForNeededBrokers(t *testing.T) {
+	for name, test := range map[string]struct {
+		replicas []int32
+		voter    int32
+		waits    bool
+	}{
+		"a replica": {[]int32{1, 0}, 1, true},
+		"a vote":    {[]int32{1, 2}, 0, true},
+		"removed":   {[]int32{1, 2}, 1, false},
+	} {
+		topic := &metarecord.Topic{Name: "t", TopicID: kafka.UUID{7}}
+		img, _, err := metaimage.New("cluster").Apply([]metarecord.Record{
+			&metarecord.RegisterBroker{BrokerID: 0, BrokerEpoch: 1, Fenced: true},
+			&metarecord.RegisterBroker{BrokerID: 1, BrokerEpoch: 2},
+			&metarecord.RegisterBroker{BrokerID: 2, BrokerEpoch: 3},
+			topic, &metarecord.Partition{TopicID: topic.TopicID, Replicas: test.replicas, ISR: []int32{1}, Leader: 1},
+		}, 0, 1)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		voters := []config.Voter{{ID: test.voter}}
+		older, restarted := checkPeers(img, 1, voters), checkPeers(img, 2, voters)
+		if older != nil || (restarted != nil) != test.waits {
+			t.Errorf("%s: the older broker got %v, and the restarted one %v", name, older, restarted)
+		}
+	}
+}
+
+func TestOwnLagLeavesOneBrokerReady(t *testing.T) {
+	const size = 3
+	for set := range 1 << size {
+		brokers := []brokerLag{{0, set & 1}, {1, set & 2}, {2, set & 4}}
+		for _, b := range brokers {
+			exempt := set == 1<<size-1 && b.id == 0
+			if err := checkOwnLag(brokers, b.id); (err == nil) != (b.inSync() || exempt) {
+				t.Errorf("%v: broker %d got %v", brokers, b.id, err)
+			}
+		}
 	}
 }

@@ -321,6 +321,19 @@ func TestReadinessDelaysTheFirstSuccessAndThenReportsLag(t *testing.T) {
 	}
 }
 
+func TestReadinessForKubernetes(t *testing.T) {
+	pass, fail := func() error { return nil }, func() error { return errors.New("no") }
+	c := serve(t, Config{Source: &source{}, Synced: pass, PeersUp: fail, CaughtUp: fail})
+	for _, step := range [][2]string{
+		{"?insync", "no\n"}, {"?synced&rollout", "no\n"}, {"?synced", "ok\n"},
+		{"?synced&rollout", "ok\n"}, // another node's failure does not remove a ready node from its Service
+	} {
+		if _, body := fetch(t, c, "/readyz"+step[0]); body != step[1] {
+			t.Errorf("%s: got %q, want %q", step[0], body, step[1])
+		}
+	}
+}
+
 // exhausted is a listener in a process that initially has no file descriptors left.
 type exhausted struct {
 	transport.Listener

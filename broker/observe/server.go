@@ -56,6 +56,10 @@ type Config struct {
 	Synced func() error
 	// InSync, if not nil, replaces Ready in /readyz?synced after Synced has passed.
 	InSync func() error
+	// PeersUp, if not nil, must pass together with Synced in /readyz?synced&rollout.
+	PeersUp func() error
+	// CaughtUp, if not nil, replaces Ready in /readyz?insync.
+	CaughtUp func() error
 	// Troubles, if not nil, returns problems that need an operator's attention. Both health checks
 	// list them, one per line, after their result.
 	Troubles func() []string
@@ -179,8 +183,12 @@ func readiness(cfg *Config) http.HandlerFunc {
 		firstSynced atomic.Pointer[clock.Mono]
 		started     atomic.Bool
 	)
-	starting := func(delay time.Duration) error {
-		if err := cfg.Synced(); err != nil {
+	starting := func(delay time.Duration, rollout bool) error {
+		err := cfg.Synced()
+		if err == nil && rollout && cfg.PeersUp != nil {
+			err = cfg.PeersUp()
+		}
+		if err != nil {
 			return err
 		}
 		now := cfg.Clock.Mono()
@@ -200,9 +208,11 @@ func readiness(cfg *Config) http.HandlerFunc {
 		}
 		check := cfg.Ready
 		switch {
+		case cfg.CaughtUp != nil && query.Has("insync"):
+			check = cfg.CaughtUp
 		case cfg.Synced == nil || !query.Has("synced"):
 		case !started.Load():
-			check = func() error { return starting(delay) }
+			check = func() error { return starting(delay, query.Has("rollout")) }
 		case cfg.InSync != nil:
 			check = cfg.InSync
 		}

@@ -84,9 +84,6 @@ func run(ctx context.Context, o options) error {
 	); err != nil {
 		return err
 	}
-	logger := slog.New(logr.ToSlogHandler(log.Log))
-	logger.Warn("a disruption budget can permit an eviction for about ten seconds after a replica has left the ISR: run moldau cluster safe-to-stop before you drain a host")
-	defer logger.Warn("the disruption budgets are not updated while no operator runs: do not drain hosts until one does")
 	return m.Start(ctx)
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // produce sends uncompressed records with a new client, and returns the first error.
-func (r *chartRelease) produce(options []kgo.Opt, topic string, values ...string) error {
+func (r *Namespace) produce(options []kgo.Opt, topic string, values ...string) error {
 	client, err := kgo.NewClient(slices.Concat(options, []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression())})...)
 	must(r.t, err)
 	defer client.Close()
@@ -36,33 +36,21 @@ func (r *chartRelease) checkValidation(client []kgo.Opt) {
 // checkLag lets node 1 fall behind without a restart, and checks that no other node may stop until it has caught up.
 func (r *chartRelease) checkLag(client []kgo.Opt) {
 	t, before := r.t, r.pods("moldau-1")
-	container := strings.TrimPrefix(r.Get("pod/moldau-1", "{.status.containerStatuses[0].containerID}"), "containerd://")
-	signal := func(name string) {
-		_, err := r.Run("", "ctr", "--namespace=k8s.io", "tasks", "kill", "--signal="+name, container)
-		must(t, err)
-	}
-	evict := func() error {
-		_, err := r.Run(`{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"moldau-2"}}`,
-			"kubectl", "create", "--filename=-", "--raw=/api/v1/namespaces/"+r.Name+"/pods/moldau-2/eviction?dryRun=All")
-		return err
-	}
 	r.moldau("topic create lag --partitions 1 --replicas 3 -c follower.replication.throttled.replicas=*", "")
 	r.moldau("config alter broker 1 -c follower.replication.throttled.rate=20000", "")
-	signal("SIGSTOP")
+	r.signal("moldau-1", "SIGSTOP")
 	r.Await("pod/moldau-1", "{.status.containerStatuses[0].ready}", "false")
 	must(t, r.produce(client, "lag", slices.Repeat([]string{strings.Repeat("x", 100_000)}, 300)...))
-	signal("SIGCONT")
+	r.signal("moldau-1", "SIGCONT")
 
 	probe := r.Get("pod/moldau-1", "http://{.status.podIP}:9644{.spec.containers[0].readinessProbe.httpGet.path}")
 	chartRequest(t, r.HTTP(nil), "GET", probe, "", "503 1 replicas are catching up")
 	r.Await("poddisruptionbudget/moldau", "{.status.disruptionsAllowed}", "0")
-	if err := evict(); err == nil || !strings.Contains(err.Error(), "disruption budget") {
-		t.Errorf("the eviction of a second node: got %v", err)
-	}
+	r.expectNoEviction("moldau-2")
 	r.rejects("podAnnotations.restart=now", chartNotReady)
 
 	r.moldau("config alter broker 1 -d follower.replication.throttled.rate", "") // through the bootstrap service
-	Eventually(t, "an allowed eviction", evict)
+	Eventually(t, "an allowed eviction", func() error { return r.evict("moldau-2") })
 	r.moldau("topic delete lag", "")
 	if after := r.pods("moldau-1"); after != before {
 		t.Errorf("the node restarted: got %s, want %s", after, before)

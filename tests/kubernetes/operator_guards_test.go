@@ -54,24 +54,17 @@ func operatorGuards(t *testing.T, c *Cluster) {
 		o.set("pools/1/pod/nodeSelector", `{"disk": "missing"}`)
 		o.awaitReason(o.object(), "RollingRestart", "didn't match")
 		o.awaitRoll(before, 5)
-		o.Await("poddisruptionbudget/large-nodes", "{.spec.minAvailable} {.status.disruptionsAllowed}", "6 0")
+		o.Await("poddisruptionbudget/large-nodes", "{.spec.minAvailable} {.status.disruptionsAllowed}", "5 0")
 		o.set("pools/1/pod/nodeSelector", `{}`)
 		o.awaitReady()
 		o.expectRunning(slices.DeleteFunc(before, func(p string) bool { return strings.HasPrefix(p, "large-100/") }))
 	})
 	o.step(t, "only a crashing pod can be evicted", func(t *testing.T, o operated) {
-		evict := func(pod string) error {
-			_, err := o.Run(`{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "`+pod+`"}}`,
-				"kubectl", "create", "--filename=-", "--raw=/api/v1/namespaces/"+o.Name+"/pods/"+pod+"/eviction?dryRun=All")
-			return err
-		}
 		o.set("pools/1/config", `{"moldau.audit.file": "/missing/audit.log"}`)
 		o.awaitReason(o.object(), "RollingRestart", "/missing")
-		o.Await("poddisruptionbudget/large-nodes", "{.status.desiredHealthy} {.status.currentHealthy}", "6 5")
-		must(t, evict("large-100"))
-		if err := evict("large-101"); err == nil || !strings.Contains(err.Error(), "disruption budget") {
-			t.Errorf("evicting a second broker: got %v", err)
-		}
+		o.Await("poddisruptionbudget/large-nodes", "{.status.desiredHealthy} {.status.currentHealthy}", "5 5")
+		must(t, o.evict("large-100"))
+		o.expectNoEviction("large-101")
 		o.set("pools/1/config", `{}`)
 		o.awaitReady()
 	})

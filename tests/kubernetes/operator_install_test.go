@@ -55,6 +55,7 @@ func TestOperator(t *testing.T) {
 	installOperator(t, c, current)
 	for name, run := range map[string]func(*testing.T, *Cluster){
 		"scaling": operatorScaling, "guards": operatorGuards, "manual": operatorManual, "listeners": operatorListeners, "foreign": operatorKeepsForeignObjects,
+		"evictions": operatorEvictions,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

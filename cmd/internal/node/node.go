@@ -171,6 +171,7 @@ func serveHTTP(ctx context.Context, e *environment, cfg *config.Broker, node sna
 		Listener: listener, Source: node, Clock: sysclock.New(), Events: e.events, Logger: logger, Process: true, More: more, CPUProfile: http.HandlerFunc(profiler.ServeCPUProfile),
 		TLS: e.keys.httpTLS(cfg), Wrap: guard.wrap, HidesNames: guard.hidesNames,
 		Live: node.node.Live, Ready: node.node.Healthy, Synced: node.node.Synced, InSync: node.node.InSync,
+		PeersUp: node.node.PeersUp, CaughtUp: node.node.CaughtUp,
 		Troubles: func() []string { return append(node.node.Troubles(), supervisor.States()...) },
 	})
 	if err != nil {

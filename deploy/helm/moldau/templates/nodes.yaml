@@ -119,8 +119,9 @@ spec:
           # The HTTP listener opens before log recovery starts, so no startup probe is necessary.
           livenessProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           # A node is not ready while it catches up, so rolling updates and evictions wait. Lag leaves at least one node ready.
+          # A restarted node also waits while another node is down, because a rolling update ignores the lower ordinals.
           # The delay replaces minReadySeconds, which evictions and the rollouts of older Kubernetes versions ignore.
-          readinessProbe: {httpGet: {path: "/readyz?synced&delay=5s", port: metrics}, periodSeconds: 2, timeoutSeconds: 3}
+          readinessProbe: {httpGet: {path: "/readyz?synced&rollout&delay=5s", port: metrics}, periodSeconds: 2, timeoutSeconds: 3}
           resources: {{ toJson $v.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}

@@ -149,7 +149,7 @@ func (p *pass) served(ctx context.Context, id pki.Identity) bool {
 	ctx, cancel := context.WithTimeout(ctx, admin.DialTimeout)
 	defer cancel()
 	for _, n := range p.state.Nodes {
-		if n.Pod != decide.Ready && n.Pod != decide.Starting {
+		if !n.Pod.Running() {
 			continue
 		}
 		port := render.ControllerPort

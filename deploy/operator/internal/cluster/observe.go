@@ -74,8 +74,9 @@ func (p *pass) comparePods() {
 			continue
 		}
 		n.PodRoles = decide.ParseRoles(pod.Annotations[render.AnnotationRoles])
-		n.Outdated = p.Outdated(pod, n.Pod == decide.Ready, node, p.discovery()) || awaitsRemount(p.claims[n.ID], pod, time.Now())
-		if n.Unexposed && n.Pod == decide.Ready { // its successor would not have the listener
+		n.Outdated = p.Outdated(pod, n.Pod.Serving(), node, p.discovery()) ||
+			awaitsRemount(p.claims[n.ID], pod, time.Now())
+		if n.Unexposed && n.Pod.Serving() { // its successor would not have the listener
 			n.Outdated = false
 		}
 	}
@@ -204,6 +205,7 @@ func (p *pass) describe(ctx context.Context, c *admin.Client) error {
 	p.status.ClusterID, p.status.Voters = id, quorum.VoterIDs()
 	addView(&p.state, quorum, brokers, partitions)
 	addDemotions(ctx, &p.state, c)
+	p.comparePods() // the view has changed the phases of lagging nodes
 	return nil
 }
 
@@ -254,6 +256,9 @@ func addView(s *decide.State, quorum *admin.Quorum, brokers []admin.Broker, part
 	for _, b := range brokers {
 		n := node(b.ID)
 		n.Registered, n.InService = true, !b.Fenced
+		if n.InService && n.Pod == decide.Starting {
+			n.Pod = decide.CatchingUp
+		}
 	}
 	for _, p := range partitions {
 		for _, id := range p.Replicas {

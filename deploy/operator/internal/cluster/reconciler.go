@@ -34,7 +34,7 @@ import (
 
 const (
 	// The pauses before the next pass: after a step, while waiting, and for a ready cluster. The last
-	// pause is also how long the disruption budget can miss a replica that has left the ISR.
+	// pause is also how long the disruption budget can miss a voter that is behind the metadata log.
 	stepPause, waitPause, readyPause = 200 * time.Millisecond, 3 * time.Second, 10 * time.Second
 	// passTimeout limits one pass.
 	passTimeout = 2 * time.Minute
@@ -122,7 +122,7 @@ func (r *reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, p.finalize(ctx)
 	}
 	if p.object.Annotations[api.AnnotationPause] == "true" {
-		message := "the annotation " + api.AnnotationPause + " is set; the disruption budget no longer follows the replicas, so do not drain hosts"
+		message := "the annotation " + api.AnnotationPause + " is set, so missing pods are not replaced"
 		return reconcile.Result{}, p.report(ctx, decide.Step{Action: decide.Wait, Reason: paused, Message: message})
 	}
 	if !p.accept() {

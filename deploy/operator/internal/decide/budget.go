@@ -1,12 +1,12 @@
 package decide
 
-// MinAvailable returns the minimum of the disruption budget while a step runs. Kubernetes may evict
-// one node of a healthy cluster. It may evict no ready node during a restart, or while a node is
-// catching up, because a pod is ready before its replicas are in sync.
+// MinAvailable returns the minimum of the disruption budget while a step runs. Kubernetes may evict one node of a
+// healthy cluster, or the only unready one. The usual minimum is also correct while no operator runs, because the
+// pod of a lagging broker is not ready. It is higher during a restart, and for a problem that readiness misses.
 func MinAvailable(s State, next Step) int {
 	nodes := s.ids(func(n Node) bool { return n.Held != 0 })
-	troubled := s.ids(func(n Node) bool { return n.Held != 0 && s.Problem(n) != "" })
-	if !s.Observed || len(troubled) > 0 || next.Action == DeletePod {
+	missed := s.ids(func(n Node) bool { return n.Held != 0 && n.Pod == Ready && s.Problem(n) != "" })
+	if !s.Observed || len(missed) > 0 || next.Action == DeletePod {
 		return len(nodes)
 	}
 	return max(0, len(nodes)-1)

@@ -79,6 +79,14 @@ func TestSteps(t *testing.T) {
 			outdate(n, 2)
 			n[4].Lagging, n[4].Demotion = 1, DemotedKeepingUp
 		}},
+		{"a roll passes a demoted broker whose pod is not ready", "DeletePod 2", func(_ *State, n nodes) {
+			outdate(n, 2)
+			n[4].Pod, n[4].Lagging, n[4].Demotion = CatchingUp, 1, DemotedKeepingUp
+		}},
+		{"a roll waits until the pod of a restarted broker is ready", "Wait RollingRestart", func(_ *State, n nodes) {
+			outdate(n, 2)
+			n[4].Pod = CatchingUp
+		}},
 		{"a roll waits for a demoted broker that is behind", "Wait RollingRestart", func(_ *State, n nodes) {
 			outdate(n, 2)
 			n[4].Lagging, n[4].Demotion = 1, DemotedBehind
@@ -159,6 +167,10 @@ func TestMinAvailable(t *testing.T) {
 	s.Nodes[3].Lagging = 1
 	if lagging := MinAvailable(s, Step{Action: Wait}); idle != 4 || restarting != 5 || lagging != 5 {
 		t.Errorf("got %d when idle, %d in a restart and %d with a lagging replica, want 4, 5 and 5", idle, restarting, lagging)
+	}
+	s.Nodes[3].Pod = CatchingUp
+	if got := MinAvailable(s, Step{Action: Wait}); got != 4 {
+		t.Errorf("got %d after the pod's readiness has reported the lag, want 4", got)
 	}
 }
 

@@ -8,7 +8,7 @@ func addVoters(s *State) (waiting *Step) {
 		switch {
 		case !n.Wanted.Has(Controller) || isVoter && !n.Emptied:
 		case !n.PodRoles.Has(Controller): // roll restarts the pod with the role
-		case !n.Observing || n.Pod != Ready && n.Pod != Starting:
+		case !n.Observing || !n.Pod.Running():
 			waiting = wait(ChangingQuorum, "waiting for controller %d to catch up with the metadata log", n.ID)
 		case n.Emptied:
 			return step(AddVoter, n, ChangingQuorum, "restoring the vote of node %d, which has lost its volume", n.ID)

@@ -11,7 +11,7 @@ import (
 func roll(s *State) *Step {
 	var next *Node
 	for _, n := range s.Nodes {
-		running := n.Pod == Ready || n.Pod == Starting
+		running := n.Pod.Running()
 		if running && n.Outdated && n.Wanted != 0 && (next == nil || s.restartOrder(n) < s.restartOrder(*next)) {
 			next = &n
 		}
@@ -26,9 +26,12 @@ func roll(s *State) *Step {
 		}
 		if n.Demotion == DemotedKeepingUp { // waiting does not help, and the check below accounts for it
 			n.Lagging = 0
+			if n.Pod == CatchingUp {
+				n.Pod = Ready
+			}
 		}
 		// A revision that does not work stops the roll at its first node.
-		if problem := s.Problem(n); problem != "" && !n.Outdated && n.Wanted != 0 && next.Pod == Ready {
+		if problem := s.Problem(n); problem != "" && !n.Outdated && n.Wanted != 0 && next.Pod.Serving() {
 			return wait(Rolling, "the restart of node %d is waiting, because node %d %s", next.ID, n.ID, problem)
 		}
 	}
@@ -49,7 +52,7 @@ func roll(s *State) *Step {
 // last, so that a roll causes one election.
 func (s *State) restartOrder(n Node) int {
 	switch {
-	case n.Pod != Ready:
+	case !n.Pod.Serving():
 		return 0
 	case s.Problem(n) != "":
 		return 1

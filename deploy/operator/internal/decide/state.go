@@ -53,6 +53,7 @@ const (
 	Pending           // its container has never started
 	Crashed           // its container has exited, and the kubelet will restart it
 	Starting          // its container is running but not ready
+	CatchingUp        // its container is not ready, but its broker is in service
 	Ready             // its container passes the readiness probe
 	Terminating       // it is being deleted
 	Ended             // it was evicted, and the kubelet will not restart it
@@ -60,8 +61,14 @@ const (
 
 // String returns the name of the phase in a resource's status.
 func (p Phase) String() string {
-	return [...]string{"Missing", "Pending", "Crashed", "Starting", "Ready", "Terminating", "Ended"}[p]
+	return [...]string{"Missing", "Pending", "Crashed", "Starting", "CatchingUp", "Ready", "Terminating", "Ended"}[p]
 }
+
+// Serving reports whether the node has completed its start.
+func (p Phase) Serving() bool { return p == Ready || p == CatchingUp }
+
+// Running reports whether the node's container runs, and is not being stopped.
+func (p Phase) Running() bool { return p.Serving() || p == Starting }
 
 // Demotion is the state of a broker that the controller keeps out of the ISRs because it is slow.
 type Demotion uint8
@@ -140,7 +147,7 @@ func (s *State) duties(n Node) (r Roles) {
 func (s *State) Problem(n Node) string {
 	isVoter, caughtUp := s.voter(n.ID)
 	switch {
-	case n.Pod != Ready:
+	case !n.Pod.Serving(), n.Pod == CatchingUp && n.Lagging == 0:
 		return "has a pod in the state " + n.Pod.String()
 	case !s.Observed:
 		return ""

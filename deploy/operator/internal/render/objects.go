@@ -75,6 +75,8 @@ func (c *Cluster) Services() (nodes, bootstrap *corev1.Service) {
 func (c *Cluster) DisruptionBudget(minAvailable int) *policyv1.PodDisruptionBudget {
 	budget := c.budget(c.nodes(), ComponentNode)
 	budget.Spec.MinAvailable = new(intstr.FromInt(minAvailable))
+	// An unready node may only be lagging. It must keep running while a second node is unready.
+	budget.Spec.UnhealthyPodEvictionPolicy = new(policyv1.IfHealthyBudget)
 	return budget
 }
 

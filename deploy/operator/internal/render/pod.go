@@ -40,6 +40,8 @@ func (c *Cluster) Pod(n Node, d Discovery, suffix string) *corev1.Pod {
 	allowSlowStart(container)
 	// An upgrade of the operator must not restart nodes, so a running node gets the token with its next image.
 	c.requireToken(pod, n)
+	// A lagging node is not ready, so the disruption budget works without the operator. Version 0.5 ignores this.
+	container.ReadinessProbe.HTTPGet.Path += "?insync"
 	name, value := d.property(c, n.ID)
 	container.Args = append(container.Args, "--set="+name+"="+value)
 	if !d.Formed {
