@@ -107,3 +107,16 @@ func TestBackupsSurviveRotationsAndRestores(t *testing.T) {
 		c.requireValues("t", values...)
 	}
 }
+
+func TestStatusShowsTheVerificationOfAUser(t *testing.T) {
+	t.Parallel()
+	source, _ := newBackupCluster(t)
+	c := source.single(backedUp()...)
+	c.createTopic("t", 1, "retention.ms=-1")
+	point := c.backUp(backupapi.Now{})
+	before := c.backupStatus()
+	c.verifyBackup(point)
+	if after := c.backupStatus(); before.VerifiedMs != 0 || after.VerifiedMs == 0 {
+		t.Errorf("the status was %+v, and is %+v", before, after)
+	}
+}

@@ -161,6 +161,9 @@ func (l *loader) classify(properties []Property) {
 			if !l.checkNotEmpty(name, text) || l.rejectMistyped(e, text, lines[name] > 0) {
 				continue
 			}
+			if plain, err := WithoutUnit(name, text); err == nil { // otherwise Parse reports the value
+				text = plain
+			}
 			text = l.withoutDuplicates(e, text)
 			if _, err := e.Parse(text); err != nil && isThrottleRate(name) {
 				l.warn("%s%v: the property is ignored", l.at(name), err)

@@ -38,6 +38,13 @@ func nodes(r *request) (any, error) {
 	} else {
 		result["quorumError"] = errorText(err)
 	}
+	var live []int32
+	for _, n := range p.Nodes {
+		if n.Down == "" {
+			live = append(live, n.ID)
+		}
+	}
+	result["versions"] = r.admin().Versions(r.Context(), live)
 	return result, nil
 }
 

@@ -3,7 +3,6 @@ package api
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,15 +76,10 @@ func quotaState(values map[string]float64) state {
 
 // quotaValue parses a limit. A byte rate can have a unit, as in 10 MB/s.
 func quotaValue(key string, given any) (float64, error) {
-	text, example := strings.TrimSpace(fmt.Sprint(given)), "a positive number, such as 2.5"
-	value, err := strconv.ParseFloat(text, 64)
-	if err != nil && strings.HasSuffix(key, "byte_rate") {
-		var size int64
-		size, err = units.ParseSize(strings.TrimSuffix(text, "/s"))
-		value, example = float64(size), "a rate such as 10 MB/s, or a number of bytes per second"
-	}
-	if err != nil || !(value > 0) || math.IsInf(value, 0) {
-		return 0, badRequest(fmt.Sprintf("invalid value %q for %s: enter %s", text, key, example))
+	text := strings.TrimSpace(fmt.Sprint(given))
+	value, err := units.ParseQuota(key, text)
+	if err != nil {
+		return 0, badRequest(fmt.Sprintf("invalid value %q for %s: %v", text, key, err))
 	}
 	return value, nil
 }

@@ -246,6 +246,10 @@ func deleteTopic(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	err = r.admin().CheckDeletion(r.Context(), r.PathValue("topic"))
+	if err != nil {
+		return nil, badRequest(err.Error())
+	}
 	_, err = r.admin().DeleteTopics(r.Context(), false, r.PathValue("topic"))
 	return nil, admin.FirstFailure(err)
 }

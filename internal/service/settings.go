@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/providers"
 )
@@ -110,8 +111,15 @@ func Load(def *Definition, given []properties.Property) (s *Settings, warnings [
 	for _, row := range Table(def) {
 		s.table[row.Name] = row
 	}
-	for _, p := range given {
-		s.given[s.canonical(p.Name)] = strings.TrimSpace(p.Value)
+	given = slices.Clone(given)
+	for i := range given {
+		p := &given[i]
+		name := s.canonical(p.Name)
+		plain, err := units.Plain(name, p.Value) // check reports an invalid value
+		if kind := s.table[name].Kind; err == nil && (kind == Number || kind == Millis) {
+			p.Value = plain
+		}
+		s.given[name] = strings.TrimSpace(p.Value)
 	}
 	var wrong []error
 	inFile := map[[2]string]string{} // values by file and name

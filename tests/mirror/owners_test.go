@@ -89,6 +89,8 @@ func TestToolsLeaveTheTopicsOfTheOperator(t *testing.T) {
 		contains(t, refusal, "the Kubernetes operator manages it: change its KafkaTopic")
 		must(t, errors.Join(same(err != nil, true), same(c.config("orders", "retention.ms"), "123456789")))
 	}
+	refusal, _ := try(t, "topic", "delete", "orders", "-b", c.address)
+	contains(t, refusal, "the Kubernetes operator would create it again")
 	moldau(t, "config", "alter", "broker", "--delete", marker, "-b", c.address)
 	contains(t, moldau(t, "apply", "-f", files, "--yes", "-b", c.address), "1 updated")
 }

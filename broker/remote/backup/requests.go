@@ -21,7 +21,7 @@ const (
 	opHold    operation.Op = extension.OpBackupHold            // takes a holdRequest
 	opRelease operation.Op = extension.OpBackupRelease         // takes a holdRequest; returns released
 	opUpload  operation.Op = extension.OpBackupUpload          // takes an uploadRequest; returns uploaded
-	opStatus  operation.Op = extension.OpBackupForwardedStatus // backupapi.OpStatus, forwarded to the coordinator
+	opStatus  operation.Op = extension.OpBackupForwardedStatus // backupapi.OpStatus for the coordinator; may take a verified
 	opNow     operation.Op = extension.OpBackupForwardedNow    // backupapi.OpNow, forwarded to the coordinator
 )
 
@@ -53,6 +53,7 @@ func (s *Service) Serve(op operation.Op, body []byte) (any, error) {
 	case opUpload:
 		return decoded(body, s.upload)
 	case opStatus:
+		s.noteVerification(body)
 		return s.status(nil)
 	case opNow:
 		return decoded(body, func(r backupapi.Now) (backupapi.Status, error) { return s.status(&r) })

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -116,6 +117,20 @@ func (s *Service) finished(err error) (wanted bool) {
 
 // failuresPerEvent is the number of consecutive failures after which the cause is logged again.
 const failuresPerEvent = 60
+
+// verified tells the coordinator that a user's verification has passed. Version 0.5.0 ignores it.
+type verified struct {
+	Passed bool `json:"passed"`
+}
+
+// noteVerification records the verification that the body of an opStatus may report.
+func (s *Service) noteVerification(body []byte) {
+	var report verified
+	if json.Unmarshal(body, &report) == nil && report.Passed {
+		now, _ := s.wall()
+		s.update(func(v *view) { v.verifiedMs = now })
+	}
+}
 
 // status returns the coordinator's status. If now is not nil, it also starts a cut.
 func (s *Service) status(now *backupapi.Now) (status backupapi.Status, err error) {

@@ -29,6 +29,7 @@ func (s *Service) verify(r backupapi.Verify) (backupapi.Verification, error) {
 				s.storeRing(ctx)
 			case len(v.Problems) == 0:
 				err = s.unmark(ctx, r.Point.Sequence)
+				_, _ = s.forward(opStatus, verified{Passed: true}) // the client receives the result anyway
 			default:
 				err = s.mark(ctx, r.Point.Sequence)
 			}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"time"
+
+	"github.com/moldau/moldau/internal/base/units"
 )
 
 // The kinds of windowed keys, in the formats of Kafka Streams. Times are 8-byte milliseconds.
@@ -40,7 +42,7 @@ func ParseWindow(text string) (Window, error) {
 	case None, Time, Session, Store:
 		return Window{Kind: text}, nil
 	}
-	size, err := time.ParseDuration(text)
+	size, err := units.Duration(text)
 	if err != nil || size < time.Millisecond {
 		return Window{}, fmt.Errorf("invalid window %q: must be time, session, store, none or a size such as 5m", text)
 	}

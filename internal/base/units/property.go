@@ -25,6 +25,12 @@ func unitsOf(property string) (units []unit, example string) {
 	return nil, ""
 }
 
+// isRate reports whether a property is in bytes per second.
+func isRate(property string) bool {
+	return strings.HasSuffix(property, ".byte.rate") || strings.HasSuffix(property, ".throttled.rate") ||
+		strings.HasSuffix(property, ".bytes.per.second")
+}
+
 // unlimitedOf returns the value that disables the limit in a property.
 func unlimitedOf(property string) int64 {
 	switch strings.TrimPrefix(strings.TrimPrefix(property, "log."), "local.") {
@@ -39,6 +45,10 @@ func unlimitedOf(property string) int64 {
 func Plain(property, value string) (string, error) {
 	units, example := unitsOf(property)
 	text := strings.TrimSpace(value)
+	if isRate(property) {
+		units, example = sizeUnits[:], "a rate such as 50MB/s, or a number of bytes per second"
+		text = strings.TrimSuffix(text, "/s")
+	}
 	switch {
 	case units == nil || text == "":
 		return value, nil
@@ -48,8 +58,10 @@ func Plain(property, value string) (string, error) {
 		return value, nil
 	}
 	n, ok := parse(text, units)
-	// A user who means six months by 6M must not get a retention of six minutes.
-	if !ok || strings.HasSuffix(property, ".ms") && strings.HasSuffix(text, "M") {
+	if strings.HasSuffix(property, ".ms") {
+		n, ok = parseMillis(text)
+	}
+	if !ok {
 		return "", fmt.Errorf("invalid value %q for %s: must be %s", value, property, example)
 	}
 	return strconv.FormatInt(n, 10), nil

@@ -69,14 +69,25 @@ func ParseSize(s string) (int64, error) {
 	return n, nil
 }
 
-// ParseDuration returns a positive number of milliseconds. It requires a unit, because "7" is more
-// likely days than milliseconds.
-func ParseDuration(s string) (int64, error) {
-	ms, _ := parse(s, durationUnits[:])
-	if ms == 0 {
-		return 0, errors.New("must be a positive duration with a unit, such as 30m, 12h or 7d")
+// ParseRate is like ParseSize for bytes per second, and accepts the suffix /s.
+func ParseRate(s string) (int64, error) {
+	return ParseSize(strings.TrimSuffix(strings.TrimSpace(s), "/s"))
+}
+
+// ParseQuota parses the limit for one of Kafka's quota keys. A byte rate can have a unit, as in 10 MB/s.
+func ParseQuota(key, text string) (float64, error) {
+	value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	example := "a positive number, such as 2.5"
+	if strings.HasSuffix(key, "byte_rate") {
+		example = "a rate such as 10 MB/s, or a number of bytes per second"
+		if size, sizeErr := ParseRate(text); err != nil {
+			value, err = float64(size), sizeErr
+		}
 	}
-	return ms, nil
+	if err != nil || !(value > 0) || math.IsInf(value, 0) {
+		return 0, errors.New("must be " + example)
+	}
+	return value, nil
 }
 
 // FormatDuration formats milliseconds exactly and briefly, as in "7d".

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,6 +34,8 @@ type Broker struct {
 	Rack       *string `json:"rack"`
 	Fenced     bool    `json:"fenced"`
 	Controller bool    `json:"isController"` // the node is the active controller
+	// Version is the release of Moldau, or empty if it is unknown. See ClusterOptions.
+	Version string `json:"version,omitempty"`
 	// Exposed lists the listeners that other hosts can use without
 	// authentication. See ClusterOptions.
 	Exposed []string `json:"exposedListeners,omitempty"`
@@ -52,6 +55,8 @@ type ClusterOptions struct {
 	// nil, the configs are not requested. Brokers that are fenced, or whose
 	// configs the caller may not describe, have no exposed listeners.
 	Exposed func(config func(name string) string) []string
+	// Versions requests Broker.Version.
+	Versions bool
 }
 
 // DescribeCluster returns the brokers, the metadata quorum, partition counts and
@@ -82,11 +87,22 @@ func (c *Client) DescribeCluster(ctx context.Context, opts ClusterOptions) (*Clu
 	}
 	optional.Go(func() { cluster.Services = c.listServices(ctx) })
 	cluster.Quorum, cluster.QuorumErr = c.DescribeQuorum(ctx)
+	var versions map[int32]string
+	if opts.Versions && cluster.Level != nil && !errors.Is(cluster.QuorumErr, ErrQuorumDenied) { // the same permission
+		var live []int32
+		for _, b := range resp.Brokers {
+			if !b.IsFenced {
+				live = append(live, b.NodeID)
+			}
+		}
+		versions = c.Versions(ctx, live)
+	}
 	optional.Wait()
 	if cluster.Quorum != nil {
 		cluster.Controller = cluster.Quorum.LeaderID
 	}
 	for i := range cluster.Brokers {
+		cluster.Brokers[i].Version = versions[cluster.Brokers[i].ID]
 		cluster.Brokers[i].Controller = cluster.Brokers[i].ID == cluster.Controller
 	}
 	return cluster, nil

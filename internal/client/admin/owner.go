@@ -50,25 +50,9 @@ type Owners struct {
 func (c *Client) ReadOwners(ctx context.Context) (Owners, error) {
 	ctx, cancel := c.Bound(ctx)
 	defer cancel()
-	o := Owners{Markers: map[string]bool{}, Flows: map[string]*mirrorinfo.Report{}}
-	// The permission is checked first, so that a tenant's ordinary work leaves no denials in the audit log.
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeClusterAuthorizedOperations = true
-	cluster, err := req.RequestWith(ctx, c.raw)
-	if IsUnsupported(err) || err == nil && cluster.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) == 0 {
-		return o, nil
-	}
-	if err != nil {
+	o, permitted, err := c.readMarkers(ctx)
+	if !permitted {
 		return o, err
-	}
-	entries, err := c.DescribeConfigs(ctx, ConfigResource{Type: kmsg.ConfigResourceTypeBroker})
-	if err != nil {
-		return o, err
-	}
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name, ownership.OperatorPrefix) {
-			o.Markers[e.Name] = true
-		}
 	}
 	reports, err := mirrorinfo.Reports(ctx, c.raw)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
@@ -82,6 +66,31 @@ func (c *Client) ReadOwners(ctx context.Context) (Owners, error) {
 		}
 	}
 	return o, err
+}
+
+// readMarkers returns what the operator owns, if the caller is permitted to see it.
+func (c *Client) readMarkers(ctx context.Context) (o Owners, permitted bool, err error) {
+	o = Owners{Markers: map[string]bool{}, Flows: map[string]*mirrorinfo.Report{}}
+	// The permission is checked first, so that a tenant's ordinary work leaves no denials in the audit log.
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeClusterAuthorizedOperations = true
+	cluster, err := req.RequestWith(ctx, c.raw)
+	if IsUnsupported(err) || err == nil && cluster.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) == 0 {
+		return o, false, nil
+	}
+	if err != nil {
+		return o, false, err
+	}
+	entries, err := c.DescribeConfigs(ctx, ConfigResource{Type: kmsg.ConfigResourceTypeBroker})
+	if err != nil {
+		return o, false, err
+	}
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name, ownership.OperatorPrefix) {
+			o.Markers[e.Name] = true
+		}
+	}
+	return o, true, nil
 }
 
 // Operator explains that the operator manages an object, or returns "". kind is that of its resource.
@@ -129,6 +138,19 @@ func (c *Client) CheckOwners(ctx context.Context, changes []kadm.AlterConfig, re
 	for _, r := range resources {
 		if err := owners.check(r, changes); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// CheckDeletion rejects a user's deletion of topics that the operator would create again without their records. As in
+// CheckOwners, an owner that cannot be read does not prevent it.
+func (c *Client) CheckDeletion(ctx context.Context, topics ...string) error {
+	owners, _, _ := c.readMarkers(ctx)
+	for _, topic := range topics {
+		if owners.Operator("KafkaTopic", topic) != "" {
+			return fmt.Errorf("cannot delete topic %s, because the Kubernetes operator would create it again: "+
+				"delete its KafkaTopic resource, or annotate that with kafka.moldau.io/managed=false", topic)
 		}
 	}
 	return nil

@@ -91,6 +91,7 @@ func (a *App) Setup(root *cobra.Command) {
 	a.flags = flags
 	root.SetGlobalNormalizationFunc(normalizeFlag)
 	explainUsage(root)
+	acceptUnits(root)
 	a.addCompletions(root)
 }
 

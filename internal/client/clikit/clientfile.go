@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/jaas"
 	"github.com/moldau/moldau/internal/security/pemfile"
 )
 
@@ -33,6 +34,26 @@ func (a *App) applyFileBrokers() {
 	if brokers := a.fileBrokers(); brokers != "" {
 		a.Brokers, a.brokersFromFile = brokers, true
 	}
+}
+
+// namesNoBrokers reports whether the brokers are only the default.
+func (a *App) namesNoBrokers() bool {
+	return a.brokersSource() == "--brokers" && (a.flags == nil || !a.flags.Changed("brokers"))
+}
+
+// checkLogin names the position of an invalid sasl.jaas.config. set holds the values that apply.
+func checkLogin(list []properties.Property, set map[string]string) error {
+	const name = "sasl.jaas.config"
+	if set[name] == "" || !strings.HasPrefix(strings.ToUpper(set["security.protocol"]), "SASL_") {
+		return nil
+	}
+	_, err := jaas.Parse(set[name])
+	for _, p := range slices.Backward(list) {
+		if err != nil && p.Name == name {
+			return fmt.Errorf("%s: invalid %s: %w", p.Place(), name, err)
+		}
+	}
+	return nil
 }
 
 // warnOfOtherBrokers reports that the file of --command-config seems to belong to another cluster. A

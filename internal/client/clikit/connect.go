@@ -120,7 +120,11 @@ func readClientFile(name string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return secprops.Read(list)
+	set, err := secprops.Read(list)
+	if err != nil {
+		return nil, err
+	}
+	return set, checkLogin(list, set)
 }
 
 // CheckRegistryProperties rejects a mistyped TLS property that has the prefix of Confluent's registry clients.
@@ -193,6 +197,9 @@ func (a *App) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	client, err := a.connector.Dial(ctx, opts...)
 	if errors.As(err, new(*admin.ControllerListenerError)) {
 		err = fmt.Errorf("%w: %s must be a broker's client listener, shown as kafka= in the node's \"ready\" line", err, a.brokersSource())
+	}
+	if err != nil && a.security.config != "" && a.Brokers == DefaultBrokers && a.namesNoBrokers() {
+		err = fmt.Errorf("%w (%s has no bootstrap.servers: add it, or set --brokers)", err, a.security.config)
 	}
 	return client, a.inContext(err)
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/base/units"
 )
 
 // Printable replaces control characters, which would break a table or a terminal.
@@ -76,7 +78,7 @@ func ParseTime(s string, now time.Time) (int64, error) {
 	if ms, err := strconv.ParseInt(s, 10, 64); err == nil && ms >= 0 {
 		return ms, nil
 	}
-	if d, err := time.ParseDuration(s); err == nil {
+	if d, err := units.Duration(s); err == nil {
 		if d > 0 {
 			d = -d
 		}

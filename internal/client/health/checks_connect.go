@@ -23,10 +23,11 @@ func connectChecks() []check {
 		},
 		{
 			id: "task-stalled", severity: Broken, alerts: "MoldauConnectTaskStalled", page: "connectors", manual: "monitor-connectors.md",
-			when:   "A task has made no progress for at least a minute, although it has not failed.",
-			remedy: "Check the external system, and restart the connector.",
+			when: "A task has made no progress for at least a minute, although it has not failed.",
+			remedy: "The command shows the cause. A task that waits for its group after a host has failed recovers " +
+				"automatically. Otherwise check the external system, and restart the connector.",
 			metric: "moldau_connect_task_stalled",
-			each:   onConnector("restart", "A task of connector %s makes no progress."),
+			each:   onConnector("status", "A task of connector %s makes no progress."),
 		},
 		{
 			id: "task-retrying", severity: Warning, alerts: "MoldauConnectTaskRetrying", page: "connectors", manual: "handle-connector-errors.md",

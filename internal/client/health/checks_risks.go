@@ -35,9 +35,15 @@ func riskChecks() []check {
 		},
 		{
 			id: "settings-differ", severity: Risk, page: "nodes", manual: "configure-a-broker.md",
-			when:   "The release, or a property that does not describe a host, differs between brokers.",
+			when:   "A property that does not describe a host differs between brokers of the same release.",
 			remedy: "Use the same value on all nodes. The command shows where a broker's values come from.",
 			run:    settingsDiffer,
+		},
+		{
+			id: "releases-differ", severity: Risk, page: "nodes", manual: "restart-and-upgrade.md",
+			when:   "The brokers run different releases, as they do during an upgrade.",
+			remedy: "Complete the upgrade, or roll it back. The command shows the version of each broker.",
+			run:    releasesDiffer,
 		},
 		{
 			id: "file-limit", severity: Risk, page: "nodes", manual: "diagnose-a-cluster.md#risks",
@@ -98,27 +104,48 @@ func describesHost(name string) bool {
 		slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
 }
 
+// release returns the version of a broker, or "".
+func (b *Broker) release() string {
+	if b.Report == nil {
+		return ""
+	}
+	return b.Report.Version
+}
+
+func releasesDiffer(e *evaluation) {
+	known := slices.DeleteFunc(slices.Clone(e.Brokers), func(b Broker) bool { return b.release() == "" })
+	if i := slices.IndexFunc(known, func(b Broker) bool { return b.release() != known[0].release() }); i >= 0 {
+		first, other := known[0], known[i]
+		e.add(id(other.ID), e.command("cluster nodes"), "Broker %d runs version %s, but broker %d runs version %s.",
+			first.ID, first.release(), other.ID, other.release())
+	}
+}
+
+// settingsDiffer compares only brokers of the same release, because an upgrade can change the defaults.
 func settingsDiffer(e *evaluation) {
 	type setting struct {
-		broker int32
-		value  string
+		broker         int32
+		release, value string
 	}
 	all := map[string][]setting{}
 	for _, b := range e.Brokers {
 		for name, value := range b.Configs { //det:ok fills a map
 			if !describesHost(name) {
-				all["Property "+name] = append(all["Property "+name], setting{b.ID, value})
+				all[name] = append(all[name], setting{b.ID, b.release(), value})
 			}
-		}
-		if b.Report != nil {
-			all["The release"] = append(all["The release"], setting{b.ID, b.Report.Version})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		first := all[name][0]
-		if i := slices.IndexFunc(all[name], func(s setting) bool { return s.value != first.value }); i >= 0 {
-			other := all[name][i]
-			e.add(id(other.broker), e.command("config describe broker", id(other.broker)), "%s is %q on broker %d, but %q on broker %d.", name, first.value, first.broker, other.value, other.broker)
+		for _, other := range all[name] {
+			first := all[name][slices.IndexFunc(all[name], func(s setting) bool {
+				return s.release == other.release || s.release == "" || other.release == ""
+			})]
+			if first.value != other.value {
+				const format = "Property %s is %q on broker %d, but %q on broker %d."
+				command := e.command("config describe broker", id(other.broker))
+				e.add(id(other.broker), command, format, name, first.value, first.broker, other.value, other.broker)
+				break
+			}
 		}
 	}
 }

@@ -23,7 +23,10 @@ func Command(a *clikit.App) *cobra.Command {
 	c.AddCommand(
 		safeToStopCommand(a),
 		&cobra.Command{Use: "status", Short: "Show a summary of the cluster's health", Args: cobra.NoArgs, RunE: status(a)},
-		&cobra.Command{Use: "nodes", Short: "List nodes with their roles", Args: cobra.NoArgs, RunE: show(a, printNodes)},
+		&cobra.Command{
+			Use: "nodes", Short: "List nodes with their roles and versions", Args: cobra.NoArgs,
+			RunE: show(a, printNodes),
+		},
 		rebalanceCommand(a),
 		quorumCommand(a),
 		finalizeCommand(a),
@@ -36,7 +39,7 @@ func Command(a *clikit.App) *cobra.Command {
 func show(a *clikit.App, print func(*clikit.App, *admin.Cluster) error) func(*cobra.Command, []string) error {
 	return func(*cobra.Command, []string) error {
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
-			cluster, err := client.DescribeCluster(ctx, admin.ClusterOptions{Exposed: config.Exposed})
+			cluster, err := client.DescribeCluster(ctx, admin.ClusterOptions{Exposed: config.Exposed, Versions: true})
 			return a.Print(cluster, err, func() error { return print(a, cluster) })
 		})
 	}
@@ -108,12 +111,13 @@ func printLevel(a *clikit.App, cluster *admin.Cluster) {
 }
 
 // nodeRow is a row in the table of nodes.
-type nodeRow struct{ address, rack, broker, controller, controllerAddress string }
+type nodeRow struct{ address, rack, broker, controller, controllerAddress, version string }
 
 func printNodes(a *clikit.App, cluster *admin.Cluster) error {
 	nodes := map[int32]nodeRow{}
 	for _, b := range cluster.Brokers {
 		row := nodeRow{address: net.JoinHostPort(b.Host, clikit.Itoa(b.Port)), broker: "in service"}
+		row.version = clikit.Printable(b.Version)
 		if b.Rack != nil {
 			row.rack = *b.Rack
 		}
@@ -138,7 +142,8 @@ func printNodes(a *clikit.App, cluster *admin.Cluster) error {
 	var rows [][]string
 	for _, id := range slices.Sorted(maps.Keys(nodes)) {
 		n := nodes[id]
-		rows = append(rows, []string{clikit.Itoa(id), n.address, n.rack, n.broker, n.controller, n.controllerAddress})
+		row := []string{clikit.Itoa(id), n.address, n.rack, n.broker, n.controller, n.controllerAddress, n.version}
+		rows = append(rows, row)
 	}
-	return a.Table([]string{"NODE", "ADDRESS", "RACK", "BROKER", "CONTROLLER", "CONTROLLER-ADDRESS"}, rows)
+	return a.Table([]string{"NODE", "ADDRESS", "RACK", "BROKER", "CONTROLLER", "CONTROLLER-ADDRESS", "VERSION"}, rows)
 }

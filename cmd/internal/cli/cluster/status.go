@@ -19,7 +19,7 @@ import (
 func status(a *clikit.App) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, _ []string) error {
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
-			cluster, err := client.DescribeCluster(ctx, admin.ClusterOptions{Exposed: config.Exposed})
+			cluster, err := client.DescribeCluster(ctx, admin.ClusterOptions{Exposed: config.Exposed, Versions: true})
 			if err != nil && (a.JSON() || errors.Is(ctx.Err(), context.Canceled)) {
 				return err
 			}

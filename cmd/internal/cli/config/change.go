@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,14 +56,8 @@ func (f *ChangeFlags) Parse() ([]kadm.AlterConfig, error) {
 	return changes, nil
 }
 
-// Plain converts a value with a unit to a number. The configs of plugins can have any syntax, so they
-// stay unchanged.
-func Plain(name, value string) (string, error) {
-	if cmp.Or(config.Lookup(config.ScopeTopic, name), config.Lookup(config.ScopeGroup, name), config.Lookup(config.ScopeBroker, name)) == nil {
-		return value, nil
-	}
-	return units.Plain(name, value)
-}
+// Plain converts a value with a unit to a number.
+func Plain(name, value string) (string, error) { return config.WithoutUnit(name, value) }
 
 // Display returns the value of a config. In a terminal, it adds the value with a unit.
 func Display(a *clikit.App, name, value string) string {

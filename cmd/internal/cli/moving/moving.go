@@ -49,7 +49,7 @@ func (*rate) Type() string     { return "rate" }
 func (r *rate) String() string { return clikit.Itoa(int64(*r)) }
 
 func (r *rate) Set(s string) error {
-	n, err := units.ParseSize(strings.TrimSuffix(strings.TrimSpace(s), "/s"))
+	n, err := units.ParseRate(s)
 	*r = rate(n)
 	return err
 }

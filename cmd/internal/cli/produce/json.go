@@ -42,10 +42,8 @@ type recordLine struct {
 	Key, Value                 json.RawMessage
 	KeyBase64, ValueBase64     *[]byte
 	KeyChecksum, ValueChecksum string
-	Headers                    []struct {
-		Key, Value json.RawMessage
-		KeyBase64  *[]byte
-	}
+	Headers                    headerList
+	kcatLine
 	// An export from the console marks the records that must not be copied.
 	Masked      bool
 	Transaction string
@@ -58,6 +56,7 @@ func (p *producer) recordFromJSON(text []byte) (r *kgo.Record, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("is not a record in JSON: %w", err)
 	}
+	line.adoptKcat()
 	err = p.checkLine(&line)
 	if err != nil {
 		return nil, err

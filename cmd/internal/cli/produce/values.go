@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 
 	"github.com/moldau/moldau/internal/codec/textfile"
@@ -9,6 +10,7 @@ import (
 
 // valueSplitter converts lines to the inputs of records. Plain lines pass unchanged. For JSON, it skips
 // blank lines. If the input starts with an array that is not itself a valid value, it emits the elements.
+// It joins the lines of an indented object.
 type valueSplitter struct {
 	p    *producer
 	emit func(inputLine)
@@ -19,7 +21,8 @@ type valueSplitter struct {
 	inString  bool
 	escaped   bool
 	element   inputLine
-	rejected  error // the reason why no line is emitted
+	closing   []byte // the line that ends the open indented object, or nil
+	rejected  error  // the reason why no line is emitted
 }
 
 func (s *valueSplitter) add(line inputLine) {
@@ -35,8 +38,13 @@ func (s *valueSplitter) add(line inputLine) {
 		s.emit(line)
 	case s.arrayLine > 0:
 		s.split(line)
+	case s.closing != nil:
+		s.join(line)
 	case len(text) == 0 && !isNull:
 		return
+	case string(text) == "{" && s.p.keySeparator == "" && !isNull:
+		s.closing = bytes.Replace(bytes.TrimRight(line.text, " \t"), text, []byte("}"), 1)
+		s.join(line)
 	case !s.started && hasSchema && s.p.keySeparator == "" && !isNull && text[0] == '[' && !s.isValue(text):
 		s.arrayLine = line.number
 		s.split(line)
@@ -99,6 +107,22 @@ func (s *valueSplitter) split(line inputLine) {
 	}
 }
 
+// join reads one line of an indented object, which ends with a brace below its first one.
+func (s *valueSplitter) join(line inputLine) {
+	for _, c := range append(line.text, '\n') {
+		s.append(line.number, c)
+	}
+	if !bytes.HasPrefix(line.text, s.closing) {
+		return
+	}
+	var compact bytes.Buffer
+	if json.Compact(&compact, s.element.text) == nil { // otherwise the record's parser reports the error
+		s.element.text = compact.Bytes()
+	}
+	s.closing = nil
+	s.flush()
+}
+
 func (s *valueSplitter) append(line int, c byte) {
 	if s.element.length == 0 {
 		s.element.number = line
@@ -117,8 +141,12 @@ func (s *valueSplitter) flush() {
 	s.element = inputLine{}
 }
 
-// err returns an error if the input was rejected, or has ended within an array.
+// err returns an error if the input was rejected, or has ended within an array or an object.
 func (s *valueSplitter) err() error {
+	if s.closing != nil {
+		const format = "the JSON object that starts on line %d has no end, so no record from there on was written"
+		return fmt.Errorf(format, s.element.number)
+	}
 	if s.arrayLine == 0 {
 		return s.rejected
 	}

@@ -16,12 +16,14 @@ func TestValuesForASchema(t *testing.T) {
 		return text, nil
 	}}
 	for input, want := range map[string]string{
-		"{}\n\n  \n{}\n\n":                "1:{} 4:{} ",
-		`[{"a":[1,2]}, {"b":"],\"\\"}]`:   `1:{"a":[1,2]} 1:{"b":"],\"\\"} `,
-		"\n[\n  {\n\"a\": 1},\n  2\n]\n3": "3:{\n\"a\": 1} 5:2 7:3 ",
-		"[0]\n[1,2]":                      "1:[0] 2:[1,2] ",
-		"[]":                              "",
-		"[1,\n2":                          "1:1 unfinished",
+		"{}\n\n  \n{}\n\n":                        "1:{} 4:{} ",
+		`[{"a":[1,2]}, {"b":"],\"\\"}]`:           `1:{"a":[1,2]} 1:{"b":"],\"\\"} `,
+		"\n[\n  {\n\"a\": 1},\n  2\n]\n3":         "3:{\n\"a\": 1} 5:2 7:3 ",
+		"[0]\n[1,2]":                              "1:[0] 2:[1,2] ",
+		"{\n  \"a\": {\n    \"b\": 1\n  }\n}\n{}": `1:{"a":{"b":1}} 6:{} `,
+		"{}\n{\n1": "1:{} unfinished",
+		"[]":       "",
+		"[1,\n2":   "1:1 unfinished",
 	} {
 		var got strings.Builder
 		s := valueSplitter{p: p, emit: func(line inputLine) { fmt.Fprintf(&got, "%d:%s ", line.number, bytes.TrimSpace(line.text)) }}

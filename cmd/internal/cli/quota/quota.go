@@ -2,7 +2,6 @@ package quota
 
 import (
 	"context"
-	"math"
 	"strconv"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
 )
@@ -25,8 +25,8 @@ type quotaFlag struct{ name, key, usage, value string }
 func setCommand(a *clikit.App) *cobra.Command {
 	var user, clientID, address string
 	quotas := []quotaFlag{
-		{name: "produce", key: "producer_byte_rate", usage: "produce limit in bytes per second per broker"},
-		{name: "fetch", key: "consumer_byte_rate", usage: "fetch limit in bytes per second per broker"},
+		{name: "produce", key: "producer_byte_rate", usage: "produce limit per second per broker, such as 10MB"},
+		{name: "fetch", key: "consumer_byte_rate", usage: "fetch limit per second per broker, such as 10MB"},
 		{name: "request", key: "request_percentage", usage: "request processing limit as a percentage of one CPU per broker"},
 		{name: "mutations", key: "controller_mutation_rate", usage: "partitions created or deleted per second in the whole cluster"},
 		{name: "connections", key: "connection_creation_rate", usage: "new connections per second from an IP address"},
@@ -96,8 +96,8 @@ func parseOps(quotas []quotaFlag) (ops []kadm.AlterClientQuotaOp, err error) {
 		}
 		op := kadm.AlterClientQuotaOp{Key: q.key, Remove: q.value == "none"}
 		if !op.Remove {
-			if op.Value, err = strconv.ParseFloat(q.value, 64); err != nil || op.Value <= 0 || math.IsInf(op.Value, 0) {
-				return nil, clikit.Usagef("invalid value %q for --%s: must be a positive number or none", q.value, q.name)
+			if op.Value, err = units.ParseQuota(q.key, q.value); err != nil {
+				return nil, clikit.Usagef("invalid value %q for --%s: %v, or none", q.value, q.name, err)
 			}
 		}
 		ops = append(ops, op)

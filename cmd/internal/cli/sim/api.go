@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/sim/simtest"
 )
@@ -79,7 +80,7 @@ func parseVerdictQuery(r *http.Request) (timeout time.Duration, allow []simtest.
 		}
 	}
 	text := cmp.Or(query.Get("timeout"), "30s")
-	if timeout, err = time.ParseDuration(text); err != nil || timeout < 0 {
+	if timeout, err = units.Duration(text); err != nil || timeout < 0 {
 		return 0, nil, fmt.Errorf("invalid timeout %q: must be a duration such as 30s", text)
 	}
 	allow, err = parseAnomalies(strings.FieldsFunc(strings.Join(query["allow"], ","), func(r rune) bool { return r == ',' }))

@@ -19,7 +19,7 @@ var (
 	count    = unit{parseCount, func(n int64) string { return strconv.FormatInt(n, 10) }}
 	size     = unit{units.ParseSize, clikit.FormatSize}
 	byteRate = unit{
-		func(s string) (int64, error) { return units.ParseSize(strings.TrimSuffix(s, "/s")) },
+		units.ParseRate,
 		func(n int64) string { return clikit.FormatSize(n) + "/s" },
 	}
 	countRate = unit{

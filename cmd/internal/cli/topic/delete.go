@@ -57,6 +57,9 @@ cluster confirms.
 			}
 		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+			if err := client.CheckDeletion(ctx, names...); err != nil {
+				return err
+			}
 			if *dryRun {
 				return d.preview(ctx, client, names)
 			}
@@ -74,6 +77,9 @@ cluster confirms.
 func (d *deletion) confirm(names []string) error {
 	var losses []string
 	err := d.app.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+		if err := client.CheckDeletion(ctx, names...); err != nil {
+			return err
+		}
 		d.warn(ctx, client, names)
 		topics, err := client.DescribeTopics(ctx, names...)
 		if err != nil && !admin.IsPartial(err) {

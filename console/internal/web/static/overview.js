@@ -54,9 +54,9 @@ const stat = (name, value, unit) => h('div', { class: 'card stat' }, h('h2', nul
 /**
  * Creates the table of brokers for the Overview and Brokers pages.
  * @param {Context} c
- * @param {Overview | Brokers} data
+ * @param {(Overview | Brokers) & Pick<Brokers, 'versions'>} data
  */
-export function brokerTable(c, { nodes, controller, stale }) {
+export function brokerTable(c, { nodes, controller, stale, versions }) {
   return table(['Broker', { text: 'Leaders', class: 'num' }, { text: 'Replicas', class: 'num hide-s' },
     { text: 'Log size', class: 'num hide-s' }, { text: 'Disk usage', class: 'num' }],
     (nodes ?? []).map((b) => [
@@ -64,6 +64,7 @@ export function brokerTable(c, { nodes, controller, stale }) {
         h('span', { class: 'dot ' + (stale ? 'unknown' : b.down || b.trouble ? 'bad' : 'good') }), ' ',
         h('a', { href: link(c, 'nodes', String(b.id)) }, h('b', null, String(b.id))), ' ',
         h('small', null, `${b.host}:${b.port}${b.rack ? ' · ' + b.rack : ''}`), ' ',
+        versions?.[b.id] ? [h('span', { class: 'tag' }, `version ${versions[b.id]}`), ' '] : null,
         b.id === controller ? h('span', { class: 'tag' }, 'controller') : null,
         b.down ? h('span', { class: 'tag bad' }, 'down: ' + b.down) : null,
         b.trouble ? h('span', { class: 'tag bad' }, b.trouble) : null,

@@ -63,7 +63,10 @@
 
 /** @typedef {{committed: number, members: {id: number, logEnd: number, lag: number, voter: boolean, leading: boolean}[]}} Quorum */
 /** @typedef {{state: string, version: number, masterKey: string, rotatedMs: number, mixed: boolean, waiting: string[], shredded: {topic: string, state: string}[]}} Encryption */
-/** @typedef {{encryption?: Encryption, nodes: Broker[] | null, controller: number, stale: boolean, quorum?: Quorum, quorumError?: string}} Brokers */
+/**
+ * @typedef {{encryption?: Encryption, nodes: Broker[] | null, controller: number, stale: boolean, quorum?: Quorum,
+ *   quorumError?: string, versions?: Record<number, string>}} Brokers
+ */
 /** @typedef {{partitions: (Partition & {topic: string})[], total: number}} BrokerPartitions */
 /** @typedef {{elected: number, failed: number}} Election */
 

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -50,7 +51,8 @@ func (c *Cluster) Dynamic() map[string]string {
 	dynamic := map[string]string{}
 	for name, value := range c.Spec.Config {
 		if isDynamic(name) {
-			dynamic[name] = value.Text
+			plain, _ := config.WithoutUnit(name, value.Text) // the cluster reports an invalid value
+			dynamic[name] = cmp.Or(plain, value.Text)
 		}
 	}
 	return dynamic

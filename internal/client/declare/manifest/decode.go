@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/client/declare/resource"
 )
 
@@ -118,6 +120,9 @@ func (p *parser) decode(n *yaml.Node, v reflect.Value, path string) {
 		}
 	default:
 		if text, ok := p.scalar(n, path); ok {
+			if rate, err := units.ParseRate(text); err == nil && strings.HasSuffix(path, "ByteRate") && hasUnit(text) {
+				text = strconv.FormatInt(rate, 10)
+			}
 			if expected := setScalar(v, text); expected != "" {
 				p.failf(n.Line, "invalid value %q for %s: must be %s", text, path, expected)
 			}
@@ -159,6 +164,8 @@ func (p *parser) scalar(n *yaml.Node, path string) (text string, ok bool) {
 	}
 	return "", false
 }
+
+func hasUnit(text string) bool { return strings.TrimRightFunc(text, unicode.IsLetter) != text }
 
 // setScalar stores text in v. If the text is invalid, it returns a description of the valid values.
 func setScalar(v reflect.Value, text string) (expected string) {

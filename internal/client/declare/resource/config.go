@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
@@ -54,7 +56,12 @@ func (s *ConfigSpec) check(c *checker) {
 	}
 	s.Config.check(c, "spec.config", s.Type == ConfigBroker || s.Type == ConfigCluster)
 	switch s.Type {
+	case ConfigCluster, ConfigBroker, ConfigGroup:
+		s.Config.removeUnits(c, config.WithoutUnit)
+	case ConfigClientMetrics:
+		s.Config.removeUnits(c, units.Plain)
 	case ConfigTopicPolicy:
+		s.Config.removeUnits(c, units.Plain)
 		checkTenant(c, "", (&TenantSpec{Config: s.Config}).Properties())
 	case ConfigRegistry:
 		checkRegistrySettings(c, "spec.config", s.Config["compatibility"].Text, s.Config["mode"].Text, s.Config, true)
@@ -92,6 +99,7 @@ func (s *TenantSpec) target(name string) string { return name }
 func (s *TenantSpec) check(c *checker) {
 	c.claim("tenant " + c.r.Name)
 	s.Config.check(c, "spec.config", false)
+	s.Config.removeUnits(c, units.Plain)
 	for _, name := range []string{tenant.Prefix, tenant.Members} {
 		if _, ok := s.Config[name]; ok {
 			c.failf("spec.config."+name, "%s belongs in spec, not in spec.config", name)

@@ -110,6 +110,17 @@ func (c Config) check(k *checker, path string, secrets bool) {
 	}
 }
 
+// removeUnits replaces values such as 7d with the numbers that the cluster reports, so that a plan finds no difference.
+func (c Config) removeUnits(k *checker, convert func(name, value string) (string, error)) {
+	for _, name := range c.Names() {
+		if plain, err := convert(name, c[name].Text); err != nil {
+			k.failf("spec.config."+name, "%v", err)
+		} else if plain != c[name].Text {
+			c[name] = Value{Text: plain}
+		}
+	}
+}
+
 func (s *SecretSource) check(c *checker, path string) {
 	if count(s.Env != "", s.File != "", s.SecretKeyRef != nil) != 1 {
 		c.failf(path, "valueFrom must have exactly one of env, file and secretKeyRef")
