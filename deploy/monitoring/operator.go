@@ -15,9 +15,10 @@ func operatorAlerts() []alert {
 	return []alert{
 		{
 			name: "MoldauOperatorDown", expr: `absent(up` + target + ` == 1)`, wait: "2m", severity: "critical", summary: "No Moldau operator is running",
-			meaning: "Prometheus can scrape no instance of the Kubernetes operator. Missing pods of nodes are not replaced, " +
-				"and certificates are not renewed." + source,
-			action: "Run `kubectl describe pods --namespace moldau-system`. An evicted node returns only when an operator runs.",
+			meaning: "Prometheus can scrape no instance of the Kubernetes operator. " +
+				"Missing pods of nodes are not replaced, and certificates are not renewed." + source,
+			action: "Run `kubectl describe pods --namespace moldau-system`. " +
+				"An evicted node returns only when an operator runs.",
 		},
 		{
 			name: "MoldauOperatorRestarting", expr: `changes(process_start_time_seconds` + target + `[15m]) > 2`, wait: "0m", severity: "warning", summary: "The operator {{ $labels.instance }} keeps restarting",

@@ -14,7 +14,8 @@ func TestLoad(t *testing.T) {
 		{Name: "store.topic", Default: "_x"}, {Name: "wait.ms", Kind: Millis, Default: "500"}, {Name: "old", Kind: Ignored}, {Name: "count", Kind: Number, Default: "3"},
 	}}
 	s, warnings, err := Load(&def, []properties.Property{
-		{Name: "store.bootstrap.servers", Value: "PLAINTEXT://a:1, b"}, {Name: "wait.ms", Value: "0.02s"}, {Name: "old", Value: "1"},
+		{Name: "store.bootstrap.servers", Value: "PLAINTEXT://a:1, b"},
+		{Name: "wait.ms", Value: "0.02s"}, {Name: "old", Value: "1"},
 		{Name: "store.security.protocol", Value: "SASL_SSL"}, {Name: "sasl.mechanism", Value: "PLAIN"}, {Name: "wait.mss", Value: "1", File: "f", Line: 7},
 	})
 	if err != nil {

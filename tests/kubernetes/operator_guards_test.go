@@ -63,7 +63,8 @@ func operatorGuards(t *testing.T, c *Cluster) {
 		o.set("pools/1/config", `{"moldau.audit.file": "/missing/audit.log"}`)
 		o.awaitReason(o.object(), "RollingRestart", "/missing")
 		o.Await("poddisruptionbudget/large-nodes", "{.status.desiredHealthy} {.status.currentHealthy}", "5 5")
-		must(t, o.evict("large-100"))
+		// The operator raises the minimum while a voter is behind, which can happen on a busy host.
+		Eventually(t, "the eviction of the crashing pod", func() error { return o.evict("large-100") })
 		o.expectNoEviction("large-101")
 		o.set("pools/1/config", `{}`)
 		o.awaitReady()

@@ -21,7 +21,7 @@ const (
 	opHold    operation.Op = extension.OpBackupHold            // takes a holdRequest
 	opRelease operation.Op = extension.OpBackupRelease         // takes a holdRequest; returns released
 	opUpload  operation.Op = extension.OpBackupUpload          // takes an uploadRequest; returns uploaded
-	opStatus  operation.Op = extension.OpBackupForwardedStatus // backupapi.OpStatus for the coordinator; may take a verified
+	opStatus  operation.Op = extension.OpBackupForwardedStatus // a forwarded backupapi.OpStatus, or a verified
 	opNow     operation.Op = extension.OpBackupForwardedNow    // backupapi.OpNow, forwarded to the coordinator
 )
 

@@ -26,7 +26,7 @@ spec:
             severity: critical
           annotations:
             summary: "No Moldau operator is running"
-            description: "Prometheus can scrape no instance of the Kubernetes operator. Missing pods of nodes are not replaced, and disruption budgets and certificates are not updated. This rule is in deploy/operator/install/monitoring.yaml. Run `kubectl describe pods --namespace moldau-system`. Do not drain hosts until an operator runs."
+            description: "Prometheus can scrape no instance of the Kubernetes operator. Missing pods of nodes are not replaced, and certificates are not renewed. This rule is in deploy/operator/install/monitoring.yaml. Run `kubectl describe pods --namespace moldau-system`. An evicted node returns only when an operator runs."
         - alert: MoldauOperatorRestarting
           expr: changes(process_start_time_seconds{job="moldau-operator"}[15m]) > 2
           for: 0m

@@ -59,8 +59,9 @@ func TestDuration(t *testing.T) {
 
 func TestParseQuota(t *testing.T) {
 	for given, want := range map[[2]string]float64{
-		{"producer_byte_rate", "10MB"}: 1e7, {"consumer_byte_rate", "1 KiB/s"}: 1024, {"request_percentage", "2.5"}: 2.5,
-		{"request_percentage", "2k"}: 0, {"producer_byte_rate", "NaN"}: 0, {"producer_byte_rate", "0"}: 0,
+		{"producer_byte_rate", "10MB"}: 1e7, {"consumer_byte_rate", "1 KiB/s"}: 1024,
+		{"request_percentage", "2.5"}: 2.5,
+		{"request_percentage", "2k"}:  0, {"producer_byte_rate", "NaN"}: 0, {"producer_byte_rate", "0"}: 0,
 	} {
 		if got, err := ParseQuota(given[0], given[1]); got != want || (err != nil) != (want == 0) {
 			t.Errorf("%q: got %v and %v, want %v", given, got, err, want)
