@@ -38,7 +38,8 @@ func (c *Config) Profile(ctx context.Context, s load.Scenario, d time.Duration, 
 		for i, file := range files {
 			url := fmt.Sprintf("http://%s/debug/pprof/%%s?seconds=%d", nodes.Nodes[i].HTTP, max(1, int(d.Seconds())))
 			go func() { taken <- fetch(ctx, fmt.Sprintf(url, "profile"), file) }()
-			go func() { taken <- fetch(ctx, fmt.Sprintf(url, "allocs"), strings.Replace(file, "/cpu-", "/allocs-", 1)) }()
+			allocs := filepath.Join(dir, strings.Replace(filepath.Base(file), "cpu", "allocs", 1))
+			go func() { taken <- fetch(ctx, fmt.Sprintf(url, "allocs"), allocs) }()
 		}
 		err := part()
 		for range cap(taken) {

@@ -150,7 +150,8 @@ func (p *pacer) send(ctx context.Context, plan schedule, n int64, acks chan<- ac
 		partition := (producer*partitions/producers + turn) % partitions
 		p.sent++
 		record := &kgo.Record{Topic: p.topic, Partition: int32(partition), Value: value}
-		p.producers[producer].Produce(ctx, record, func(_ *kgo.Record, err error) { acks <- ack{time.Since(when), err} })
+		done := func(_ *kgo.Record, err error) { acks <- ack{time.Since(when), err} }
+		p.producers[producer].Produce(ctx, record, done)
 	}
 }
 
