@@ -169,7 +169,7 @@ func (p *production) secret(dir, name string) string {
 // passwords returns the passwords of the generated users of a directory.
 func (p *production) passwords(dir string) map[string]string {
 	all := map[string]string{"admin": p.secret(dir, "admin.password"), "moldau-node": p.secret(dir, "node.password")}
-	for _, user := range []string{"moldau-registry", "moldau-connect", "moldau-sql", "moldau-console"} {
+	for _, user := range []string{"moldau-registry", "moldau-connect", "moldau-sql", "moldau-console", "moldau-audit"} {
 		mac := hmac.New(sha256.New, []byte(p.secret(dir, "services.secret")))
 		mac.Write([]byte(user))
 		all[user] = base64.RawURLEncoding.EncodeToString(mac.Sum(nil)[:24])

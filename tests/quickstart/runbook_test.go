@@ -86,7 +86,7 @@ func TestOperationsOnGeneratedCluster(t *testing.T) {
 func (p *production) followConsole() {
 	p.expect("moldau config alter broker --config moldau.retention.paused=true", true, "")
 	p.await("curl -fsS --cacert cluster/ca.pem -u admin:$(sed -n s/^admin.password=//p cluster/secrets.properties) "+
-		`https://kafka1:8443/api/clusters/primary/overview | grep -o '"moldau config alter[^"]*paused[^"]*"' >offered`, "")
+		`https://kafka1:8443/api/clusters/primary/overview | grep -o '"moldau config[^"]*paused[^"]*"' >offered`, "")
 	p.expect(`head -1 offered | tr -d '"' | sh && ! moldau config describe broker | grep paused`, true, "")
 }
 

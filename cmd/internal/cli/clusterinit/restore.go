@@ -103,8 +103,8 @@ func (p *plan) planRestore() error {
 		}
 		script := hostPath(h, "install.sh")
 		if _, isOutdated, _ := p.dir.read(script + newSuffix); isOutdated || p.writes[script+newSuffix].text != "" {
-			const format = "%s has been edited, and might start an empty cluster: merge its new version, or delete it " +
-				"and run 'moldau cluster init --repair'"
+			const format = "%s has been edited, and might start an empty cluster: merge its new version, " +
+				"or delete both files and run 'moldau cluster init --repair'"
 			return fmt.Errorf(format, p.dir.path(script))
 		}
 		dropIn, err := systemd.Unit{Arguments: p.restoreFlagsOf(h)}.Once()

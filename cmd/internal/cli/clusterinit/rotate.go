@@ -166,7 +166,8 @@ func (r *rotator) nodes() nodes {
 func (r *rotator) advance(ctx context.Context, s step) error {
 	ctx, cancel := context.WithTimeout(ctx, changesTimeouts*r.app.Timeout)
 	defer cancel()
-	u := users{nodes: r.nodes()}
+	// The writer of the audit topic signs in like a service.
+	u := users{nodes: r.nodes(), services: []string{rulecheck.ReservedPrefix + "audit"}}
 	for _, def := range r.options.services {
 		u.services = append(u.services, rulecheck.ReservedPrefix+def.Name)
 	}
