@@ -93,7 +93,7 @@ func parseOptions(args []string) (options, error) {
 	nodes := f.String("nodes", "", "comma-separated cluster sizes for the defaults and latency parts and for -baseline: 1,3 (default: both)")
 	also := f.String("also", "", "comma-separated further systems for the defaults and latency parts: flush for Kafka with flush.messages=1, os, or trusted for moldau.compression.validate=false")
 	f.StringVar(&o.baseline, "baseline", "", "a git revision, or the absolute path of a binary: "+
-		"a further system for the production, defaults, latency, limited and nexmark parts; "+
+		"a further system for the production, defaults, latency, limited, nexmark and shares parts; "+
 		"without -only, run a regression check against it")
 	lag := f.Duration("lag", load.LagDefault, "how far the consumer of the load lagging is behind")
 	f.Float64Var(&o.scale, "scale", 1, "scale factor for the loads and for the data in the partitions of a killed node")

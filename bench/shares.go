@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/shares"
@@ -25,6 +26,15 @@ func (s *session) shares(ctx context.Context) (err error) {
 	}}
 	stop, err := s.startSystems(partShares, c.Servers, shares.MoldauOS, shares.MoldauSync, shares.Kafka)
 	defer func() { err = errors.Join(err, stop()) }()
+	if err == nil && s.baselineBinary != "" {
+		var old *peer.Server
+		old, err = peer.Moldau(s.baselineBinary, filepath.Join(s.data, partShares+"-"+shares.Baseline),
+			"--set", "moldau.durability=os", "--set", "moldau.transaction.state.durability=os")
+		if err == nil {
+			c.Servers[shares.Baseline] = old
+			err = s.await(peer.Alone(old))
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,8 @@ const (
 	MoldauOS   = "moldau-os"
 	MoldauSync = "moldau-sync"
 	Kafka      = "kafka"
+	// Baseline is an earlier Moldau with the durability os.
+	Baseline = "baseline"
 )
 
 const (
@@ -64,9 +66,9 @@ type Result struct {
 
 // order returns the systems in the order for a round. The order alternates.
 func (c *Config) order(round int) (order []string) {
-	all := []string{MoldauOS, Kafka, MoldauSync}
+	all := []string{MoldauOS, Kafka, Baseline, MoldauSync}
 	if round%2 == 1 {
-		all[0], all[1] = all[1], all[0]
+		all[0], all[2] = all[2], all[0]
 	}
 	for _, system := range all {
 		if c.Servers[system] != nil {
