@@ -183,6 +183,9 @@ func (g *Group) fill(d *groupinfo.Group, topics kadm.TopicDetails) (bytes int) {
 	}
 	g.Offsets = newOffsets(func(yield func(Offset) bool) {
 		for _, p := range d.Positions(topics) {
+			if p.InFlight != nil { // users who may not read the topic also see the group
+				p.InFlight.Order.HideKeys()
+			}
 			o := Offset{Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, position: p}
 			if p.Member != nil {
 				o.Member = p.Member.ID

@@ -95,7 +95,11 @@ func alerts() []alert {
 			"If the node is running, the page Status > Targets of Prometheus shows the error. " +
 				"If it has exited, its log shows the reason." + runbook("All disks lost"),
 			"", ""},
-	}, slices.Concat(processAlerts(), hostAlerts(), backupAlerts(), repairAlerts(), schemaAlerts(), moveAlerts(), mirrorAlerts(), mirrorMakerAlerts(), tierAlerts(), credentialAlerts(), connectAlerts(), sqlAlerts(), balancerAlerts())...)
+	}, slices.Concat(
+		processAlerts(), hostAlerts(), backupAlerts(), repairAlerts(), schemaAlerts(), moveAlerts(), mirrorAlerts(),
+		mirrorMakerAlerts(), tierAlerts(), credentialAlerts(), queueAlerts(), connectAlerts(), sqlAlerts(),
+		balancerAlerts(),
+	)...)
 }
 
 // rules returns the Prometheus rule file. It relies on JSON strings being valid YAML strings.
@@ -138,6 +142,8 @@ func ruleTests() string {
 			series, value = `kafka_controller_kafkacontroller_activecontrollercount{instance="a"}`, "0x60"
 		case "MoldauConnectRecordsSkipped", "MoldauConnectDeadLetters", "MoldauTierObjectDamaged", "MoldauCorruptionFound", "MoldauSchemaViolations", "MoldauSQLQueryRetrying", "MoldauSQLRecordsSkipped", "MoldauServiceCrashed", "MoldauProcessRestarting":
 			value = "0+1x60"
+		case "MoldauShareDeadLetters":
+			value = "0x30 1x30" // one dead letter
 		case "MoldauTierUnconfirmedRemoval":
 			value = "0x10 1x50" // one removal
 		case "MoldauConnectSinkLag", "MoldauConnectRetainedWAL", "MoldauSQLQueryLag":

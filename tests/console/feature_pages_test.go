@@ -32,6 +32,7 @@ func TestFeaturePages(t *testing.T) {
 	l.fill("shop.tiered", "-c remote.storage.enable=true")
 	b := open(t, l.console)
 	b.useQueue(l)
+	b.blockKey(l)
 
 	l.joinStreams()
 	b.visit("groups", streamsName)

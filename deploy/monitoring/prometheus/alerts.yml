@@ -410,6 +410,22 @@ groups:
         annotations:
           summary: "A credential of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "A credential that the process cannot renew expires within seven days. It is a Vault token or secret ID, the certificate of an Azure application, or a token whose renewal is failing. Replace the credential, or use a login that needs no stored secret. See docs/how-to/identity.md."
+      - alert: MoldauShareDeadLetters
+        expr: sum by (cluster) (increase(moldau_share_dead_letters_total[10m])) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Share groups write dead letters"
+          description: "Consumers have rejected records, or records have reached their delivery limit. Their jobs were not done. Read the topics TOPIC-share-dlq, or the dead-letter topics that the groups name. Fix the cause, and run `moldau topic redrive` before retention removes the records."
+      - alert: MoldauShareOrderStalled
+        expr: max by (cluster, group, topic) (moldau_share_order_stalled_seconds) > 60
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Share group {{ $labels.group }} receives no new records from {{ $labels.topic }}"
+          description: "The group is ordered by key, and a partition has reached a limit such as moldau.share.order.waiting.max. One incomplete record now holds up all keys of that partition. Run `moldau group describe GROUP --waiting` to find the record and its consumer. Then see the section Find what blocks a key in docs/how-to/use-a-topic-as-a-queue.md."
       - alert: MoldauConnectTaskFailed
         expr: sum by (cluster, connector) (moldau_connect_task_status{status=~"failed|restarting"}) > 0
         for: 2m

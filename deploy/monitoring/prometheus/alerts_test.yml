@@ -877,6 +877,38 @@ tests:
               description: "A credential that the process cannot renew expires within seven days. It is a Vault token or secret ID, the certificate of an Azure application, or a token whose renewal is failing. Replace the credential, or use a login that needs no stored secret. See docs/how-to/identity.md."
   - interval: 30s
     input_series:
+      - series: "moldau_share_dead_letters_total{cluster=\"x\",instance=\"a\"}"
+        values: "0x30 1x30"
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MoldauShareDeadLetters
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: "x"
+            exp_annotations:
+              summary: "Share groups write dead letters"
+              description: "Consumers have rejected records, or records have reached their delivery limit. Their jobs were not done. Read the topics TOPIC-share-dlq, or the dead-letter topics that the groups name. Fix the cause, and run `moldau topic redrive` before retention removes the records."
+  - interval: 30s
+    input_series:
+      - series: "moldau_share_order_stalled_seconds{cluster=\"x\",group=\"g\",instance=\"a\",partition=\"0\",topic=\"t\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauShareOrderStalled
+      - eval_time: 20m
+        alertname: MoldauShareOrderStalled
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: "x"
+              group: "g"
+              topic: "t"
+            exp_annotations:
+              summary: "Share group g receives no new records from t"
+              description: "The group is ordered by key, and a partition has reached a limit such as moldau.share.order.waiting.max. One incomplete record now holds up all keys of that partition. Run `moldau group describe GROUP --waiting` to find the record and its consumer. Then see the section Find what blocks a key in docs/how-to/use-a-topic-as-a-queue.md."
+  - interval: 30s
+    input_series:
       - series: "moldau_connect_task_status{cluster=\"x\",connector=\"c\",task=\"0\",status=\"failed\"}"
         values: "9999x60"
     alert_rule_test:

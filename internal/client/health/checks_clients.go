@@ -10,7 +10,7 @@ import (
 )
 
 func clientChecks() []check {
-	return []check{
+	return append([]check{
 		{
 			id: "certificate-expired", severity: Broken, page: "nodes", manual: "enable-tls.md#rotate-a-certificate",
 			when:   "The certificate of a broker's or a service's listener has expired.",
@@ -68,7 +68,7 @@ func clientChecks() []check {
 			metric: "moldau_share_records",
 			each:   deadLettersStuck,
 		},
-	}
+	}, queueChecks()...)
 }
 
 const (

@@ -52,10 +52,13 @@ func printList(a *clikit.App, groups []admin.GroupSummary) error {
 }
 
 func describeCommand(a *clikit.App) *cobra.Command {
-	var members bool
+	var members, waiting bool
 	c := &cobra.Command{
 		Use: "describe GROUP...", Short: "Show the members, committed offsets and lag of consumer groups", Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, names []string) error {
+			if members && waiting {
+				return clikit.Usagef("--waiting cannot be used with --members")
+			}
 			a.Needs(acl.Describe, acl.Group, names...)
 			return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 				groups, err := client.DescribeGroups(ctx, names...)
@@ -63,12 +66,16 @@ func describeCommand(a *clikit.App) *cobra.Command {
 					if members {
 						return printMembers(a, groups)
 					}
+					if waiting {
+						return printWaiting(a, groups)
+					}
 					return printGroups(a, groups)
 				})
 			})
 		},
 	}
 	c.Flags().BoolVar(&members, "members", false, "show the members instead of the partitions")
+	c.Flags().BoolVar(&waiting, "waiting", false, "show the records that block their keys in an ordered share group")
 	return c
 }
 

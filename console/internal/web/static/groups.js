@@ -12,6 +12,7 @@ import {
 import { count, duration, messageCount, number, offset, rate, timeLag } from './format.js';
 import { loadQueue, queueSummary, topology } from './group-types.js';
 import { empty, link, list, navigate, pager, poll, table } from './page.js';
+import { blockedKeys } from './queue-order.js';
 import { tabs } from './summary.js';
 import { fromInput, zone } from './zone.js';
 
@@ -73,6 +74,7 @@ function groupOverview(c, name) {
     g.partial ? h('p', { class: 'muted' }, 'The lag covers only the topics that you may describe.')
       : h('div', { class: 'grid wide' }, chart('Lag (time), last 24 hours', g.behindLine, duration, durationSteps), chart('Lag (messages), last 24 hours', g.lagLine, number)),
     g.offsets.length ? offsetTable(c, g) : empty('The group has no committed offsets.'),
+    blockedKeys(c, g),
     g.type === 'streams' ? topology(c, g) : null,
     g.members.length ? [h('h2', { class: 'section' }, 'Members'), memberTable(g.members)] : null,
   ]);

@@ -206,7 +206,9 @@
 /** @typedef {{id: string, instance?: string, client: string, host: string, protocol?: string, assigned: Record<string, number[] | null> | null, tasks?: Tasks}} Member */
 /** @typedef {{processId: string, endpoint?: string, active: string[], standby: string[], warmup: string[]}} Tasks */
 /** @typedef {{topic: string, partition: number, committed: number, end: number, lag: number, behind: TimeLag, member?: string, unknown?: boolean, inFlight?: InFlight}} GroupOffset */
-/** @typedef {{acquired: number, delayed: number, archiving: number}} InFlight */
+/** @typedef {{acquired: number, delayed: number, archiving: number, order?: KeyOrder}} InFlight */
+/** @typedef {{waiting: number, limit?: string, stalledMs: number, blockers: Blocker[] | null}} KeyOrder */
+/** @typedef {{offset: number, state: string, member?: string, deliveries: number, waiting: number}} Blocker */
 /**
  * @typedef {object} Queue
  * @property {Partial<Record<string, string>>} configs
