@@ -39,26 +39,30 @@ func newCrew(t *testing.T) *crew {
 	return &crew{t: t, node: n}
 }
 
-// start runs a worker until the test ends.
-func (c *crew) start(cmd *exec.Cmd) {
-	cmd.Stderr = os.Stderr
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
+// start runs workers until the test ends. They share one pipe, which keeps the order of their lines.
+func (c *crew) start(workers ...*exec.Cmd) {
+	out, in, err := os.Pipe()
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	defer in.Close()
 	var running sync.WaitGroup
 	running.Go(func() {
+		defer out.Close()
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			c.mu.Lock()
 			c.lines = append(c.lines, lines.Text())
 			c.mu.Unlock()
 		}
-		_ = cmd.Wait() // it was killed
 	})
-	c.t.Cleanup(func() { _ = cmd.Process.Kill(); running.Wait() })
+	c.t.Cleanup(running.Wait)
+	for _, cmd := range workers {
+		cmd.Stdout, cmd.Stderr = in, os.Stderr
+		if err := cmd.Start(); err != nil {
+			c.t.Fatal(err)
+		}
+		c.t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+	}
 }
 
 // produce writes the records in one batch.

@@ -145,7 +145,10 @@ func (s *shop) createSchema(ctx context.Context) error {
 
 func (s *shop) createQueue(ctx context.Context) error {
 	group := admin.ConfigResource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: packersGroup}
-	changes := []kadm.AlterConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}}
+	changes := []kadm.AlterConfig{
+		{Name: "share.auto.offset.reset", Value: new("earliest")},
+		{Name: "moldau.share.order", Value: new("key")}, // the key of a shipment is its store
+	}
 	return admin.NewClient(s.producer, requestTimeout).EditConfigs(ctx, group, changes, false)
 }
 
