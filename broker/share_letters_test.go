@@ -31,7 +31,8 @@ func (m *sharer) awaitCompletion() {
 // for other topics do not prevent it.
 func TestShareDefaultDeadLetters(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, memfs.New(), shareProperties(config.Property{Name: "auto.create.topics.enable", Value: "false"})...)
+	manual := config.Property{Name: "auto.create.topics.enable", Value: "false"}
+	n := startNode(t, memfs.New(), shareProperties(manual)...)
 	defer n.stop()
 	m := n.queue().exhaust()
 	m.awaitCompletion()

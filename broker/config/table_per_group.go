@@ -18,7 +18,8 @@ func perGroupEntries() []Entry {
 		{Name: "errors.deadletterqueue.copy.record.enable", Type: Boolean, Scope: ScopeGroup, Default: value("false"), Dynamic: Cluster, Importance: Medium,
 			Doc: "Whether a dead-letter record contains the key and value of the original record."},
 		{Name: "errors.deadletterqueue.topic.name", Type: String, Scope: ScopeGroup, Default: value(""), Dynamic: Cluster, Importance: Medium,
-			Doc: "The dead-letter topic of a share group. If it is not set, moldau.share.dead.letters.enable applies. " +
+			Doc: "The dead-letter topic of a share group. " +
+				"If it is not set, moldau.share.dead.letters.enable applies. " +
 				"If it is set to an empty name, the group discards failed records."},
 		{Name: "moldau.share.dead.letters.enable", Type: Boolean, Scope: ScopeBroker, Default: value("true"),
 			Dynamic: Cluster, Importance: Medium,

@@ -19,9 +19,14 @@ var (
 	servers       = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
 	handlers      = []string{"broker/request/api", "broker/request/access", "broker/request/internal/fetchsession"}
 	stateMachines = []string{"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/coordinator/group", "broker/coordinator/txn", "broker/coordinator/share/state", "broker/coordinator/share/window"}
-	purePackages  = []string{"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage", "broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/coordinator/group", "broker/coordinator/txn", "broker/coordinator/share/state", "broker/coordinator/share/window",
-		"broker/coordinator/share/pace",
-		"broker/policy/quota", "broker/policy/tenancy", "broker/cluster/peerhealth", "broker/policy/telemetry", "broker/remote/tier/format", "broker/remote/tier/policy", "broker/partition/relay/bundle", "broker/partition/relay/receive"}
+	purePackages  = []string{
+		"broker/storage/batch", "broker/storage/seglog", "broker/metadata/metarecord", "broker/metadata/metaimage",
+		"broker/partition/replica", "broker/cluster/controller", "broker/partition/coord", "broker/coordinator/group",
+		"broker/coordinator/txn", "broker/coordinator/share/state", "broker/coordinator/share/window",
+		"broker/coordinator/share/pace", "broker/policy/quota", "broker/policy/tenancy", "broker/cluster/peerhealth",
+		"broker/policy/telemetry", "broker/remote/tier/format", "broker/remote/tier/policy",
+		"broker/partition/relay/bundle", "broker/partition/relay/receive",
+	}
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
 	doubles             = []string{"disk/simfs", "net/simnet", "clock/simclock", "disk/memfs", "disk/faultfs", "clock/manual", "disk/vfs/vfstest", "net/transport/transporttest", "clock/clocktest", "broker/cluster/quorum/quorumtest", "disk/object/simstore", "disk/object/objecttest"}
 )

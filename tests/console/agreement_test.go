@@ -65,23 +65,25 @@ func (l *ledger) fill(topic, flags string) {
 func (l *ledger) holdQueue() {
 	l.fill("jobs", "")
 	l.cli("config alter group " + queueName + " -c share.auto.offset.reset=earliest")
-	l.cli("config alter group " + queueName + " -c moldau.share.pacing.enable=false") // one fetch acquires two records
 	l.cli("consume jobs --share -n 1 --ack release --group " + queueName) // initializes the share partition
 	topics, err := l.admin.ListTopics(l.Context(), "jobs")
 	l.must(err)
 	// A client would prefetch the remaining records.
 	req := kmsg.NewPtrShareFetchRequest()
 	req.GroupID, req.MemberID = new(queueName), new("AAAAAAAAAAAAAAAAAAAAAg")
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.MaxRecords, req.BatchSize = 1000, 1, 1<<20, 2, 2
+	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.MaxRecords, req.BatchSize = 1000, 1, 1<<20, 1, 1
 	req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topics["jobs"].ID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}
 	brokers, err := l.admin.ListBrokers(l.Context())
 	l.must(err)
 	leader := l.client(kgo.ConnIdleTimeout(5 * settleTimeout)).Broker(int(brokers[0].NodeID))
-	wait.For(l, waitTimeout, func() error {
-		resp, err := req.RequestWith(l.Context(), leader)
-		l.must(err)
-		return wait.Expect(len(resp.Topics) > 0 && len(resp.Topics[0].Partitions[0].AcquiredRecords) > 0, "nothing acquired: %+v", resp)
-	})
+	for range 2 { // a new member gets one record per fetch
+		wait.For(l, waitTimeout, func() error {
+			resp, err := req.RequestWith(l.Context(), leader)
+			l.must(err)
+			acquired := len(resp.Topics) > 0 && len(resp.Topics[0].Partitions[0].AcquiredRecords) > 0
+			return wait.Expect(acquired, "nothing acquired: %+v", resp)
+		})
+	}
 	l.cli("consume jobs --share -n 1 --ack reject --group " + queueName)
 }
 
@@ -183,7 +185,8 @@ func TestCommandLineAndConsoleAgree(t *testing.T) {
 
 	node.Service(t, "registry", l.brokers, "kafkastore.topic=our-types")
 	l.create("_moldau-sql-x", "docker-connect-status", "__mine")
-	const want = "__mine app-changelog app-repartition clicks docker-connect-status jobs mirrored purged shop.tiered transactional wide"
+	const want = "__mine app-changelog app-repartition clicks docker-connect-status jobs jobs-share-dlq " +
+		"mirrored purged shop.tiered transactional wide"
 	wait.For(t, waitTimeout, func() error {
 		type row struct {
 			Name               string

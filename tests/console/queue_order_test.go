@@ -16,6 +16,7 @@ func (b *tab) blockKey(l *ledger) {
 	for range 3 {
 		l.must(member.ProduceSync(l.Context(), &kgo.Record{Topic: "accounts", Key: []byte(key)}).FirstErr())
 	}
+	l.must(member.PollFetches(l.Context()).Err()) // the next fetch reaches the later records
 	b.visit("queues", "tellers")
 	b.until("the blocking record", `/Blocked keys.*accounts00In flight1teller2/.test(document.body.textContent)`)
 	b.review("blocked-keys")

@@ -251,7 +251,8 @@ func TestTenantRedrivesDefaultDeadLetters(t *testing.T) {
 		t.Errorf("the dead letter has the record's content: %s", letter)
 	}
 	n.succeeds("alice", "topic redrive shop.jobs-share-dlq")
-	if got := n.succeeds("alice", "consume shop.jobs --share --group shop.workers -n 1"); !strings.Contains(got, "secret") {
+	got := n.succeeds("alice", "consume shop.jobs --share --group shop.workers -n 1")
+	if !strings.Contains(got, "secret") {
 		t.Errorf("after the redrive: %s", got)
 	}
 }

@@ -14,7 +14,9 @@ import (
 
 // printWaiting prints the records for which other records of the same key wait.
 func printWaiting(a *clikit.App, groups []admin.Group) error {
-	headings := []string{"TOPIC", "PARTITION", "OFFSET", "STATE", "DELIVERIES", "WAITING", "CLIENT-ID", "MEMBER-ID", "KEY"}
+	headings := []string{
+		"TOPIC", "PARTITION", "OFFSET", "STATE", "DELIVERIES", "WAITING", "CLIENT-ID", "MEMBER-ID", "KEY",
+	}
 	for i := range groups {
 		printSummary(a, groups, i)
 		rows, notes := waitingIn(&groups[i])
@@ -74,7 +76,7 @@ func orderNotes(name string, o *shareapi.Order) (notes []string) {
 		unlisted -= b.Waiting
 	}
 	if unlisted > 0 {
-		notes = append(notes, fmt.Sprintf("%s has %s for other keys", name, clikit.Count(int(unlisted), "waiting record")))
+		notes = append(notes, name+" has "+clikit.Count(int(unlisted), "waiting record")+" for other keys")
 	}
 	if o.Limit == "" {
 		return notes
@@ -85,7 +87,8 @@ func orderNotes(name string, o *shareapi.Order) (notes []string) {
 		shareapi.LimitMalformed: "the keys of a malformed batch are unknown",
 	}[o.Limit]
 	stalled := (time.Duration(o.StalledMs) * time.Millisecond).Round(time.Second)
-	return append(notes, fmt.Sprintf("%s has admitted no new record for %s, because %s", name, stalled, cmp.Or(cause, o.Limit)))
+	const format = "%s has admitted no new record for %s, because %s"
+	return append(notes, fmt.Sprintf(format, name, stalled, cmp.Or(cause, o.Limit)))
 }
 
 // keyText quotes a key, because it can contain any bytes. It returns "" for an unknown key.

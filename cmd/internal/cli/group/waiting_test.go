@@ -13,8 +13,8 @@ func TestPrintWaiting(t *testing.T) {
 	full := &shareapi.Order{
 		Waiting: 10, WaitingMax: 10, Limit: shareapi.LimitWaiting, StalledMs: 61_200,
 		Blockers: []shareapi.Blocker{
-			{Offset: 4, State: shareapi.StateAcquired, Member: "m", Deliveries: 2, Waiting: 7, Key: []byte("a\x1b\xffž")},
-			{Offset: 9, State: shareapi.StateDelayed, Deliveries: 1, Waiting: 1},
+			{Offset: 4, State: "acquired", Member: "m", Deliveries: 2, Waiting: 7, Key: []byte("a\x1b\xffž")},
+			{Offset: 9, State: "delayed", Deliveries: 1, Waiting: 1},
 		},
 	}
 	in := func(order *shareapi.Order) []admin.GroupOffset {

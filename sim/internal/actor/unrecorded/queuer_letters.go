@@ -115,7 +115,9 @@ func (e *episode) fetchLetters(node, partition int32) (letters []records.Record)
 		p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, int64(len(letters)), 1<<20
 		req := kmsg.NewPtrFetchRequest()
 		req.Version = 11
-		req.Topics = []kmsg.FetchRequestTopic{{Topic: e.lettersTopic(), Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+		req.Topics = []kmsg.FetchRequestTopic{
+			{Topic: e.lettersTopic(), Partitions: []kmsg.FetchRequestTopicPartition{p}},
+		}
 		resp, ok := e.request(node, req).(*kmsg.FetchResponse)
 		if !ok || resp.Topics[0].Partitions[0].ErrorCode != 0 { // an unused topic may be too new
 			break
