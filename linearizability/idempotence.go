@@ -156,10 +156,10 @@ func (r *run) finalSequences(p *partition) {
 // A broker that has no state for a producer accepts any sequence number (KIP-360). This includes a
 // batch that was sent before the client learned that the preceding batch was rejected, either by
 // another broker or by this broker before it knew of the partition. The record at offset 0 must
-// have the first sequence, because no earlier record can have been deleted.
+// have the first sequence, because no earlier record can have been deleted, unless it has overtaken.
 func (r *run) mayBeFirst(p *partition, record *history.Record) bool {
 	want := p.firstSequence(record)
-	if record.Offset == 0 {
+	if record.Offset == 0 && !p.overtook(record, want) {
 		return record.Sequence == want
 	}
 	for again := true; again && !r.compactedFrom(p, want, record); {
@@ -173,6 +173,24 @@ func (r *run) mayBeFirst(p *partition, record *history.Record) bool {
 		}
 	}
 	return r.compactedFrom(p, want, record)
+}
+
+// produceKeepsOrder is the version of Produce from which a broker rejects a batch that may have overtaken.
+const produceKeepsOrder = 8
+
+// overtook reports whether an old client has sent a record to one node, and its first batch to another (ADR 0129).
+func (p *partition) overtook(record *history.Record, first int32) bool {
+	sentWith := func(op *history.Op, sequence int32) bool {
+		sent := op.Produce
+		own := sent.ProducerID == record.ProducerID && sent.ProducerEpoch == record.ProducerEpoch
+		return own && sent.BaseSequence == sequence
+	}
+	return slices.ContainsFunc(p.produces, func(later *history.Op) bool {
+		old := later.Produce.Version > 0 && later.Produce.Version < produceKeepsOrder
+		return old && sentWith(later, record.Sequence) && slices.ContainsFunc(p.produces, func(op *history.Op) bool {
+			return sentWith(op, first) && op.Node != later.Node && op.Invoke < later.Invoke
+		})
+	})
 }
 
 // compactedFrom reports whether compaction may have removed all records that a producer has sent from a

@@ -297,6 +297,7 @@ func (s *script) parts(texts []string) (parts []history.SessionPart) {
 func (s *script) produce(op *history.Op, a args) {
 	p := &history.Produce{Acks: int16(a.num("acks", -1)), ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, Txn: a.str("txn"), Repeats: a.has("repeats"),
 		BaseOffset: a.num("base", -1), LogStart: a.num("ls", -1)}
+	p.Version = int16(a.num("version", 0))
 	if a.has("pid") {
 		f := strings.Split(a.str("pid"), "/")
 		p.ProducerID, p.ProducerEpoch, p.BaseSequence = atoi(s.t, f[0]), int16(atoi(s.t, f[1])), int32(atoi(s.t, f[2]))

@@ -97,6 +97,7 @@ type Produce struct {
 	ProducerID    int64   `json:"producerId"`
 	ProducerEpoch int16   `json:"producerEpoch"`
 	BaseSequence  int32   `json:"baseSequence"`
+	Version       int16   `json:"version,omitzero"` // of the request, or 0 if it is unknown
 	Txn           string  `json:"txn,omitzero"`     // identifies one transaction of one transactional ID
 	Repeats       bool    `json:"repeats,omitzero"` // the client may have resent it without idempotence
 	Bytes         int64   `json:"bytes,omitzero"`   // unused; Log has the sizes as stored

@@ -304,7 +304,7 @@ func (p *producer) request(node int32, batches []*outBatch) {
 		return
 	}
 	f := &flight{link: link, batches: batches, deadline: p.env.Clock.Mono().Add(p.Timeout)}
-	travel := p.env.Recorder.NewRequest()
+	travel, req := p.env.Recorder.NewRequest(), p.build(batches)
 	for _, b := range batches {
 		b.tries++
 		b.flying = true
@@ -312,13 +312,12 @@ func (p *producer) request(node int32, batches []*outBatch) {
 			Request: travel, Client: p.env.Name, Node: link.Node, Kind: history.KindProduce, Topic: b.lane.topic.Text(), Partition: b.lane.number,
 			Produce: &history.Produce{
 				Acks: p.Acks, ProducerID: b.id, ProducerEpoch: b.epoch, BaseSequence: b.base, Repeats: p.Repeats && !p.Idempotent,
-				BaseOffset: history.Unknown, LogStart: history.Unknown, Records: b.records,
+				BaseOffset: history.Unknown, LogStart: history.Unknown, Records: b.records, Version: req.Version,
 			},
 		}
 		p.env.Recorder.Begin(op)
 		f.ops = append(f.ops, op)
 	}
-	req := p.build(batches)
 	if p.Acks == 0 {
 		p.post(f, req)
 		return

@@ -423,8 +423,10 @@ func (x *transactor) send() {
 				return
 			}
 			b.op = x.produceOp(b, link.Node)
+			req := x.produce(b)
+			b.op.Produce.Version = req.Version
 			x.env.Recorder.Begin(b.op)
-			b.link, b.call = link, link.Send(x.produce(b), x.client.CallTimeout)
+			b.link, b.call = link, link.Send(req, x.client.CallTimeout)
 		}
 	}
 }
