@@ -88,7 +88,8 @@ func (s *blindSweep) run(ctx context.Context, sound *runner, out io.Writer) (mis
 }
 
 // blindHunt is the blind search for one bug. A run finds the bug if it fails in any way, and the
-// same run passes without the bug.
+// same run passes without the bug. A bug also changes the schedule, and can thus expose an unrelated violation.
+// The search therefore continues after a failure of a checker that the plant does not name.
 type blindHunt struct {
 	plant     plant.Plant
 	without   runFunc // runs the guest without the bug
@@ -98,6 +99,7 @@ type blindHunt struct {
 
 	runs   int
 	found  *outcome
+	others []string // earlier results of found, whose checkers the plant does not name
 	before []string // runs that also fail without the bug
 }
 
@@ -109,7 +111,7 @@ func (h *blindHunt) run(ctx context.Context, r *runner, jobs []job) error {
 	}
 	return r.each(ctx, jobs, func(x *outcome) (bool, error) {
 		err := h.take(ctx, x)
-		return h.found == nil && h.spent < h.budget, err
+		return !h.expected() && h.spent < h.budget, err
 	})
 }
 
@@ -125,13 +127,25 @@ func (h *blindHunt) take(ctx context.Context, x *outcome) error {
 	switch {
 	case err != nil:
 		return err
+	case h.expected(): // a concurrent run
 	case without.status() == exitOK:
+		if h.found != nil {
+			h.others = append(h.others, fmt.Sprintf("%s-%d", h.found.job.scenario, h.found.job.seed))
+		}
 		h.found = x
 	default:
 		h.charge(without)
 		h.before = append(h.before, fmt.Sprintf("%s-%d", control.scenario, control.seed))
 	}
 	return nil
+}
+
+// expected reports whether the bug was found by a checker that the plant names. A plant may name none.
+func (h *blindHunt) expected() bool {
+	if h.found == nil || len(h.plant.By) == 0 {
+		return h.found != nil
+	}
+	return h.found.broken == "" && slices.Contains(h.plant.By, h.found.report.Verdict().Checker)
 }
 
 // text summarizes the search.
@@ -144,6 +158,12 @@ func (h *blindHunt) text() string {
 			checker = x.report.Verdict().Checker
 		}
 		text = fmt.Sprintf("found scenario=%s seed=%d checker=%s %s: %s", x.job.scenario, x.job.seed, checker, cost, firstLine(x))
+	}
+	if h.found != nil && !h.expected() {
+		text += "; the plant does not name that checker, so the violation may be unrelated"
+	}
+	if len(h.others) > 0 {
+		text += fmt.Sprintf("; other checkers failed in %v", h.others)
 	}
 	if len(h.before) > 0 {
 		text += fmt.Sprintf("; not ok without the plant either: %v", h.before)

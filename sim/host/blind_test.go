@@ -53,3 +53,19 @@ func TestBlindSearchCoversAllScenarios(t *testing.T) {
 		t.Errorf("the first runs cover %d of %d scenarios", len(covered), len(scenario.All()))
 	}
 }
+
+// A violation of another checker may be unrelated to the bug, so it does not end the search.
+func TestBlindSearchContinuesUntilAnExpectedChecker(t *testing.T) {
+	sound := func(_ context.Context, j job) (*outcome, error) { return &outcome{job: j}, nil }
+	meter := &cpuMeter{hostCPU: func() time.Duration { return 0 }}
+	h := blindHunt{plant: plant.Plant{By: []string{"liveness"}}, without: sound, budget: time.Minute, cpuMeter: meter}
+	for seed, checker := range []string{"groups", "liveness"} {
+		run := &outcome{job: job{seed: uint64(seed), scenario: "mixed"}, report: violationOf(checker)}
+		if err := h.take(t.Context(), run); err != nil || h.expected() != (checker == "liveness") {
+			t.Fatalf("after %s: %s, %v", checker, h.text(), err)
+		}
+	}
+	if !strings.HasSuffix(h.text(), "other checkers failed in [mixed-0]") {
+		t.Error(h.text())
+	}
+}
