@@ -54,6 +54,7 @@ func TestOrderedQueueOnKafka(t *testing.T) {
 				accepted[r.Offset] = true
 			}
 			check(t, member.FlushAcks(ctx))
+			check(t, ctx.Err())
 		}
 		return slices.Sorted(maps.Keys(accepted))
 	}
