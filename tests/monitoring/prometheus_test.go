@@ -93,6 +93,7 @@ func TestDashboardsShowSomething(t *testing.T) {
 	dir, address := t.TempDir(), ports.Address(t)
 	config := fmt.Sprintf("global: {scrape_interval: 1s}\nscrape_configs:\n- job_name: moldau\n  static_configs: [{targets: [%q, %q]}]\n- job_name: console\n  static_configs: [{targets: [%q]}]\n- job_name: connect\n  static_configs: [{targets: [%q]}]\n",
 		n.HTTP, leaderAcrossRacks(t), strings.TrimPrefix(console, "http://"), strings.TrimPrefix(pipeline(t, n.Kafka), "http://"))
+	config = strings.ReplaceAll(config, "]}]", "], labels: {cluster: a}}]")
 	if err := os.WriteFile(filepath.Join(dir, "p.yml"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +103,7 @@ func TestDashboardsShowSomething(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 
-	missing := monitoring.Expressions("")
+	missing := monitoring.Expressions("a")
 	maps.DeleteFunc(missing, func(name string, _ []string) bool { return needsAllServices(name) })
 	for end := time.Now().Add(scrapeTimeout); len(missing) > 0 && time.Now().Before(end); {
 		for _, name := range slices.Sorted(maps.Keys(missing)) {

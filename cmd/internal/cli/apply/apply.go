@@ -84,6 +84,7 @@ func (s *command) run() error {
 	if err != nil {
 		return s.reject(err)
 	}
+	removeBrokerUnits(set.Resources)
 	var scope declare.Scope
 	if s.prune {
 		if scope.Kinds = kinds; len(kinds) == 0 {

@@ -8,12 +8,12 @@ import (
 
 func TestResourcesTakeUnits(t *testing.T) {
 	for text, want := range map[string]string{
-		head("Topic") + "  config: {retention.ms: 7d}":                         `"retention.ms":"604800000"`,
-		head("Topic") + "  config: {retention.ms: 6M}":                         `:5: KafkaTopic a: invalid value "6M"`,
-		head("Config") + "  type: cluster\n  config: {log.segment.bytes: 1GB}": `"1000000000"`,
-		head("Config") + "  type: cluster\n  config: {a.plugin.ms: 5s}":        `"5s"`,
-		head("Tenant") + "  prefix: a.\n  config: {produce.byte.rate: 2MB/s}":  `"2000000"`,
-		head("User") + "  quotas: {producerByteRate: 10MB}":                    `"producerByteRate":10000000`,
+		head("Topic") + "  config: {retention.ms: 7d}":                        `"retention.ms":"604800000"`,
+		head("Topic") + "  config: {retention.ms: 6M}":                        `:5: KafkaTopic a: invalid value "6M"`,
+		head("Config") + "  type: group\n  name: g\n  config: {a.ms: 1s}":     `"1000"`,
+		head("Config") + "  type: cluster\n  config: {a.plugin.ms: 5s}":       `"5s"`,
+		head("Tenant") + "  prefix: a.\n  config: {produce.byte.rate: 2MB/s}": `"2000000"`,
+		head("User") + "  quotas: {producerByteRate: 10MB}":                   `"producerByteRate":10000000`,
 	} {
 		var got string
 		if set, err := load(text); err != nil {

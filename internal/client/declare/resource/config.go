@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
@@ -56,12 +54,10 @@ func (s *ConfigSpec) check(c *checker) {
 	}
 	s.Config.check(c, "spec.config", s.Type == ConfigBroker || s.Type == ConfigCluster)
 	switch s.Type {
-	case ConfigCluster, ConfigBroker, ConfigGroup:
-		s.Config.removeUnits(c, config.WithoutUnit)
-	case ConfigClientMetrics:
-		s.Config.removeUnits(c, units.Plain)
+	case ConfigGroup, ConfigClientMetrics:
+		s.Config.removeUnits(c)
 	case ConfigTopicPolicy:
-		s.Config.removeUnits(c, units.Plain)
+		s.Config.removeUnits(c)
 		checkTenant(c, "", (&TenantSpec{Config: s.Config}).Properties())
 	case ConfigRegistry:
 		checkRegistrySettings(c, "spec.config", s.Config["compatibility"].Text, s.Config["mode"].Text, s.Config, true)
@@ -99,7 +95,7 @@ func (s *TenantSpec) target(name string) string { return name }
 func (s *TenantSpec) check(c *checker) {
 	c.claim("tenant " + c.r.Name)
 	s.Config.check(c, "spec.config", false)
-	s.Config.removeUnits(c, units.Plain)
+	s.Config.removeUnits(c)
 	for _, name := range []string{tenant.Prefix, tenant.Members} {
 		if _, ok := s.Config[name]; ok {
 			c.failf("spec.config."+name, "%s belongs in spec, not in spec.config", name)

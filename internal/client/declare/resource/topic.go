@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"strings"
-
-	"github.com/moldau/moldau/broker/config"
 )
 
 // topicNameMax is Kafka's limit for the length of a topic name.
@@ -37,7 +35,7 @@ func (s *TopicSpec) check(c *checker) {
 	c.within("spec.partitions", s.Partitions, 1, math.MaxInt32)
 	c.within("spec.replicas", s.Replicas, 1, math.MaxInt16)
 	s.Config.check(c, "spec.config", false)
-	s.Config.removeUnits(c, config.WithoutUnit)
+	s.Config.removeUnits(c)
 	if c.claim("topic " + name) {
 		metric := "metric " + strings.ReplaceAll(name, ".", "_")
 		if other := c.owners[metric]; other != nil {

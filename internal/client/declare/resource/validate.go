@@ -7,7 +7,7 @@ import (
 )
 
 // Validate checks each resource, and that no two resources manage the same object. The error is of type Problems.
-// It also converts the durations and sizes in properties to plain numbers.
+// It also converts the durations and sizes in properties to plain numbers, except in those of brokers.
 func Validate(resources []Resource) error {
 	var c checker
 	c.owners = map[string]*Resource{}

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/internal/base/units"
 )
 
 // Config maps the names of properties to their values.
@@ -111,9 +113,9 @@ func (c Config) check(k *checker, path string, secrets bool) {
 }
 
 // removeUnits replaces values such as 7d with the numbers that the cluster reports, so that a plan finds no difference.
-func (c Config) removeUnits(k *checker, convert func(name, value string) (string, error)) {
+func (c Config) removeUnits(k *checker) {
 	for _, name := range c.Names() {
-		if plain, err := convert(name, c[name].Text); err != nil {
+		if plain, err := units.Plain(name, c[name].Text); err != nil {
 			k.failf("spec.config."+name, "%v", err)
 		} else if plain != c[name].Text {
 			c[name] = Value{Text: plain}

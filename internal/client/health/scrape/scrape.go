@@ -3,7 +3,6 @@ package scrape
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -185,7 +184,8 @@ func (c Config) writeJob(b *strings.Builder, targets []Target, number int) {
 		if t.Note != "" {
 			fmt.Fprintf(b, " # %s", oneLine(t.Note))
 		}
-		host, _, _ := net.SplitHostPort(t.Address) // Prometheus reports an invalid address
+		hostAndColon := strings.TrimRight(t.Address, "0123456789")
+		host := strings.Trim(strings.TrimSuffix(hostAndColon, ":"), "[]")
 		fmt.Fprintf(b, "\n        labels: {%s, host: %q}\n", labels, host)
 	}
 }
