@@ -264,11 +264,13 @@ func (p *Plan) converterConfig(which string) (class string, values map[string]st
 		}
 	}
 	if !own {
+		changes := map[string]string{}
 		for name, value := range p.raw { //det:ok the result is a map
 			if rest, ok := strings.CutPrefix(name, which+"."); ok {
-				values[rest] = value
+				changes[rest] = value
 			}
 		}
+		values = convert.Inherit(values, changes)
 	}
 	if kind, err := convert.Find(from[which]); err == nil && p.defaults[OwnRegistry] != "" {
 		kind.UseOwnRegistry(values)
