@@ -40,6 +40,11 @@ func TestInvalidChangesWriteNothing(t *testing.T) {
 		"--set=moldau.pyroscope.url=https://ann:word@profiles/": "has a secret",
 		"--set=rest:a=b":                                        "does not run the service rest",
 		"--set=registry:no.such.setting=1":                      "no.such.setting",
+		"--set=rest:a=${file:/a:b}":                             "does not run the service rest",
+		"--set=super.users=User:bob":                            "must include User:moldau-node",
+		"--set=config.providers=env":                            "must include file",
+		"--set=sasl.enabled.mechanisms=SCRAM-SHA-256":           "must include SCRAM-SHA-512",
+		"--replace-hosts=a=d,b=a":                               "already a host",
 		"--unset=num.partitions":                                "has not set",
 		"--ports=kafka=19092":                                   "cannot change",
 		"--ports=http=8081":                                     "both use the port",
@@ -211,4 +216,42 @@ func TestFilesOfEarlierVersion(t *testing.T) {
 	w.changesNothing("merge the two")
 	w.must(os.Remove(unitOfA + newSuffix))
 	w.changesNothing("nothing to change")
+}
+
+func TestSetReplacesALaterEdit(t *testing.T) {
+	w := newWorkspace(t)
+	w.run("", "--hosts=a,b,c", "--set=num.partitions=3", "--set=super.users=User:bob; User:moldau-node")
+	w.edit(serverOfB, "num.partitions=3", "num.partitions=7")
+	w.edit(serverOfB, "factor=3", "factor=2")
+	w.run("replace your value of num.partitions in "+serverOfB, "--set=num.partitions=3")
+	w.has(serverOfB, "num.partitions=3", "factor=2")
+	w.run("replace your value of default.replication.factor", "--set=default.replication.factor=3")
+	w.has(serverOfB, "factor=3", "!factor=2")
+	w.changesNothing("nothing to change", "--set=num.partitions=3")
+}
+
+func TestNewHostsAndTheUsersFiles(t *testing.T) {
+	w := newWorkspace(t)
+	w.run("", "--hosts=a,b,c", "--domains=a,b,c,d,e")
+	w.write("cluster/hosts/a/keys.properties", "key=word\n")
+	w.run("keys.properties is your own file: copy it for d", "--add-hosts=d")
+	w.run("", "--replace-hosts=a=e")
+	files := w.files()
+	if got := files["cluster/hosts/e/keys.properties"]; got != (file{"key=word\n", secret}) {
+		t.Errorf("the new host has %v", got)
+	}
+	if files["cluster/hosts/e/node.pem"] == files["cluster/hosts/a/node.pem"] {
+		t.Error("the new host has the key of the lost one")
+	}
+}
+
+func TestChangesDuringARestore(t *testing.T) {
+	w := newWorkspace(t)
+	const restore = "--restore=s3://bucket/prod"
+	w.run("", "--hosts=a,b,c", "--domains=a,b,c,d", restore, "--drill")
+	w.changesNothing("a restore is unfinished", "--replace-hosts=a=d")
+	w.changesNothing("a restore is unfinished", "--replace-hosts=a")
+	w.changesNothing("its own backups", "--store=s3://bucket/prod/")
+	w.run("", "--replace-hosts=a=d", restore)
+	w.has("cluster/"+restoreFile, "1=d ")
 }

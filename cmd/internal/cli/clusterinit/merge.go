@@ -1,6 +1,7 @@
 package clusterinit
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -125,7 +126,7 @@ func (p *plan) mergeFiles(repair bool) (missing []string, err error) {
 	if next.file() != stored.file() {
 		p.writes[recordFile] = next.file()
 	}
-	return missing, nil
+	return missing, p.planOwnFiles(before)
 }
 
 func isOfHost(name string) bool { return strings.HasPrefix(name, "hosts/") }
@@ -147,7 +148,7 @@ func (p *plan) merge(v versions, isMoved bool) (err error) {
 	if v.name == adminFile { // version 0.5.0 wrote UTF-8
 		isUnedited = isUnedited || string(clientfile.EscapeForJava(text)) == v.before.text
 	}
-	hasChanged := summary(v.name, v.after.text) != v.recorded || v.after != v.before
+	hasChanged := summary(v.name, v.after.text) != v.recorded || v.after != v.before || len(p.assignedIn(v.name)) > 0
 	_, hasPending, err := p.dir.read(v.name + newSuffix)
 	switch {
 	case err != nil:
@@ -186,7 +187,7 @@ func (p *plan) mergeProperties(v versions) (string, error) {
 	result := v.actual
 	for _, name := range slices.Concat(after.names(), before.names(), recorded.names()) {
 		own, wanted := actual.get(name), after.get(name)
-		isFlagged := !wanted.agrees(before.get(name))
+		isFlagged := !wanted.agrees(before.get(name)) || slices.Contains(p.assignedIn(v.name), name)
 		isEdited := !own.agrees(recorded.get(name))
 		if own.agrees(wanted) || (isEdited && !isFlagged) {
 			continue
@@ -198,6 +199,17 @@ func (p *plan) mergeProperties(v versions) (string, error) {
 		result = actual.String()
 	}
 	return result, nil
+}
+
+// assignedIn returns the properties of a file that --set names in this run, even if it repeats their values.
+func (p *plan) assignedIn(name string) (assigned []string) {
+	for _, key := range p.assigned {
+		service, property := splitKey(key)
+		if isOfHost(name) && path.Base(name) == cmp.Or(service, "server")+".properties" {
+			assigned = append(assigned, property)
+		}
+	}
+	return assigned
 }
 
 // isDashboardOrRule reports whether a file is one that moldau monitoring export also writes. Its absence is not an

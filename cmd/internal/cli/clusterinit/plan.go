@@ -7,6 +7,7 @@ import (
 	"path"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/moldau/moldau/cmd/internal/cli/cert"
@@ -30,6 +31,8 @@ type plan struct {
 	scope secure.Scope
 	// replaced has the hosts of --replace-hosts, by their new names.
 	replaced []string
+	// assigned has the properties of --set, as NAME or SERVICE:NAME.
+	assigned []string
 	// restore has the flags with which the nodes restore a backup, or is nil.
 	restore []string
 	// isReleased is set if version 0.5.0 has written the directory, and isRotating during a rotation of its secrets.
@@ -50,7 +53,11 @@ func (o *options) plan(a *clikit.App) (p *plan, err error) {
 			return nil, fmt.Errorf("%s: unknown service %q", p.dir.path(layoutFile), name)
 		}
 	}
-	if err := p.checkProperties(o.set, o.services); err != nil {
+	for _, pair := range o.set {
+		key, _, _ := strings.Cut(pair, "=")
+		p.assigned = append(p.assigned, strings.TrimSpace(key))
+	}
+	if err := p.checkProperties(p.assigned, o.services); err != nil {
 		return nil, clikit.Usagef("invalid value for --set: %v", err)
 	}
 	r, err := p.dir.rotation()
@@ -117,7 +124,7 @@ func (p *plan) planChange(o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(p.checkReplacement(), p.checkHostChanges()); err != nil {
+	if err := errors.Join(p.checkReplacement(), p.checkHostChanges(), p.checkNoRestore()); err != nil {
 		return err
 	}
 	missing, err := p.mergeFiles(o.repair)

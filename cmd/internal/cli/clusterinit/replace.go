@@ -11,6 +11,7 @@ import (
 // replace applies the elements HOST or HOST=NEW of --replace-hosts, and returns the new hosts. A new host keeps the
 // ID of the lost one, so that its replicas return without a reassignment.
 func (l *layout) replace(elements []string) (replaced []string, err error) {
+	earlier := names(l.Hosts) // their directories have the files of other nodes
 	for _, element := range elements {
 		lost, name, isRenamed := strings.Cut(element, "=")
 		if !isRenamed {
@@ -23,7 +24,7 @@ func (l *layout) replace(elements []string) (replaced []string, err error) {
 			return nil, fmt.Errorf("invalid value for --replace-hosts: %q is not a host of the cluster", lost)
 		case slices.Contains(replaced, lost):
 			return nil, fmt.Errorf("--replace-hosts lists the host %s twice", lost)
-		case name != lost && slices.Contains(names(l.Hosts), name):
+		case name != lost && slices.Contains(slices.Concat(earlier, replaced), name):
 			return nil, fmt.Errorf("%s is already a host of the cluster", name)
 		}
 		h := &l.Hosts[i]

@@ -38,6 +38,9 @@ func (r *restoreFlags) add(c *cobra.Command) {
 
 // describe changes a layout for the restore, and returns the flags of its nodes. They are nil without --restore.
 func (r *restoreFlags) describe(l *layout, isNew bool, store string) (flags []string, err error) {
+	if l.Drill && store != "" && isSameStore(store, l.Origin) {
+		return nil, errors.New("a drill needs another location for its own backups than the one that it has restored")
+	}
 	if r.url == "" {
 		if r.at != "" || r.drill || r.allowPartial {
 			return nil, errors.New("--at, --allow-partial and --drill require --restore")
@@ -53,7 +56,7 @@ func (r *restoreFlags) describe(l *layout, isNew bool, store string) (flags []st
 		return nil, err
 	case r.drill && !isNew && !l.Drill:
 		return nil, errors.New("a drill needs its own cluster: add --dir, --name and --hosts with other values")
-	case store == "" && l.Store != "", strings.TrimSuffix(store, "/") == strings.TrimSuffix(r.url, "/"):
+	case store == "" && l.Store != "", isSameStore(store, r.url):
 		return nil, errors.New("the restored cluster needs a new location for its own backups: name it in --store")
 	}
 	if isNew {
@@ -77,6 +80,18 @@ func (r *restoreFlags) describe(l *layout, isNew bool, store string) (flags []st
 		flags = append(flags, "--drill")
 	}
 	return flags, nil
+}
+
+func isSameStore(a, b string) bool { return strings.TrimRight(a, "/") == strings.TrimRight(b, "/") }
+
+// checkNoRestore rejects the loss of a host that the script of an unfinished restore would still start.
+func (p *plan) checkNoRestore() error {
+	_, isUnfinished, err := p.dir.read(restoreFile)
+	if isUnfinished && p.restore == nil && len(p.replaced)+len(p.old.without(p.layout)) > 0 {
+		const format = "a restore is unfinished: add its flags to this command, or delete %s if it has completed"
+		return fmt.Errorf(format, p.dir.path(restoreDir))
+	}
+	return err
 }
 
 // restoreFlagsOf returns the flags of a host. The backup of another cluster has that cluster's password of the

@@ -198,27 +198,26 @@ func splitKey(key string) (service, name string) {
 }
 
 // checkProperties rejects the properties of --set that the nodes or the services would reject, or do not know.
-func (r renderer) checkProperties(pairs []string, services []service.Definition) error {
-	for _, pair := range pairs {
-		key, _, _ := strings.Cut(pair, "=")
-		key = strings.TrimSpace(key)
+func (r renderer) checkProperties(keys []string, services []service.Definition) error {
+	for _, key := range keys {
 		owner, name := splitKey(key)
 		at := slices.IndexFunc(services, func(def service.Definition) bool { return def.Name == owner })
 		var err error
 		switch {
 		case owner == "" && config.Unknown(config.ScopeBroker, name) != "":
 			err = errors.New(config.Unknown(config.ScopeBroker, name))
-		case owner == "" || strings.Contains(r.Properties[key], "${"):
+		case owner == "":
+			err = checkRequiredElement(name, r.Properties[key])
 		case at < 0 || !slices.Contains(r.Services, owner):
 			err = fmt.Errorf("the cluster does not run the service %s", owner)
-		default:
+		case !strings.Contains(r.Properties[key], "${"):
 			err = checkServiceProperty(&services[at], properties.Property{Name: name, Value: r.Properties[key]})
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if len(pairs) == 0 {
+	if len(keys) == 0 {
 		return nil
 	}
 	// Only the hosts can resolve a reference to a secret.
@@ -237,6 +236,20 @@ func (r renderer) checkProperties(pairs []string, services []service.Definition)
 		}
 	}
 	return nil
+}
+
+// checkRequiredElement rejects a list without the element that the generated files depend on. A node would accept it,
+// but could not work with the other nodes after its restart.
+func checkRequiredElement(name, list string) error {
+	required := map[string]string{
+		"super.users": "User:" + nodeUser, "config.providers": "file", "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+	}[name]
+	elements := regexp.MustCompile(`\s*[,;]\s*`).Split(list, -1)
+	if required == "" || strings.Contains(list, "${") || slices.Contains(elements, required) {
+		return nil
+	}
+	const format = "%s must include %s, which the cluster needs: --set replaces the whole list in %s"
+	return fmt.Errorf(format, name, required, serverFile)
 }
 
 func checkServiceProperty(def *service.Definition, p properties.Property) error {
