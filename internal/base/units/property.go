@@ -3,6 +3,7 @@ package units
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -19,22 +20,35 @@ func unitsOf(property string) (units []unit, example string) {
 	switch {
 	case strings.HasSuffix(property, ".ms"):
 		return durationUnits[:], "a duration such as 7d, 12h, 30m or 10s, or a number of milliseconds"
-	case strings.HasSuffix(property, ".bytes"):
+	case hasSuffix(property, ".bytes", ".buffer.size", ".receive.size", ".bytes.between.snapshots"):
 		return sizeUnits[:], "a size such as 500MB or 10GiB, or a number of bytes"
 	}
 	return nil, ""
 }
 
+func hasSuffix(property string, suffixes ...string) bool {
+	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(property, suffix) })
+}
+
+// coarseUnitOf returns the unit of a property that counts hours, minutes or seconds.
+func coarseUnitOf(property string) (u unit, ok bool) {
+	for _, u := range durationUnits[1:4] {
+		if strings.HasSuffix(property, "."+u.name+"s") {
+			return u, true
+		}
+	}
+	return unit{}, false
+}
+
 // isRate reports whether a property is in bytes per second.
 func isRate(property string) bool {
-	return strings.HasSuffix(property, ".byte.rate") || strings.HasSuffix(property, ".throttled.rate") ||
-		strings.HasSuffix(property, ".bytes.per.second")
+	return hasSuffix(property, ".byte.rate", ".throttled.rate", ".bytes.per.second")
 }
 
 // unlimitedOf returns the value that disables the limit in a property.
 func unlimitedOf(property string) int64 {
 	switch strings.TrimPrefix(strings.TrimPrefix(property, "log."), "local.") {
-	case "retention.ms", "retention.bytes":
+	case "retention.ms", "retention.minutes", "retention.hours", "retention.bytes":
 		return -1
 	}
 	return math.MaxInt64
@@ -49,6 +63,10 @@ func Plain(property, value string) (string, error) {
 		units, example = sizeUnits[:], "a rate such as 50MB/s, or a number of bytes per second"
 		text = strings.TrimSuffix(text, "/s")
 	}
+	coarse, isCoarse := coarseUnitOf(property)
+	if isCoarse {
+		units, example = durationUnits[:], "a whole number of "+coarse.name+"s, or such a duration with a unit, as in 7d"
+	}
 	switch {
 	case units == nil || text == "":
 		return value, nil
@@ -58,8 +76,11 @@ func Plain(property, value string) (string, error) {
 		return value, nil
 	}
 	n, ok := parse(text, units)
-	if strings.HasSuffix(property, ".ms") {
+	if isCoarse || strings.HasSuffix(property, ".ms") {
 		n, ok = parseMillis(text)
+	}
+	if isCoarse {
+		n, ok = n/coarse.size, ok && n%coarse.size == 0
 	}
 	if !ok {
 		return "", fmt.Errorf("invalid value %q for %s: must be %s", value, property, example)

@@ -16,6 +16,10 @@ func TestPlain(t *testing.T) {
 		"retention.ms=1h30m": "5400000", "retention.ms=1w": "604800000", "retention.ms=1 day 12 hours": "129600000",
 		"retention.ms=30m1h": "", "retention.ms=1h1h": "", "retention.ms=1M2d": "", "retention.ms=1h,30m": "",
 		"leader.replication.throttled.rate=50MB/s": "50000000", "produce.byte.rate=1 KiB": "1024",
+		"log.retention.hours=7d": "168", "offsets.retention.minutes=1w": "10080", "quota.window.size.seconds=1m": "60",
+		"log.retention.hours=90m": "", "log.retention.hours=7": "7", "log.retention.hours=unlimited": "-1",
+		"log.cleaner.dedupe.buffer.size=1MiB": "1048576", "group.max.size=1k": "1k",
+		"metadata.log.max.record.bytes.between.snapshots=20MB": "20000000",
 		"retention.ms=1GB": "", "retention.bytes=7d": "", "retention.bytes=9999999PB": "",
 	} {
 		property, value, _ := strings.Cut(given, "=")
