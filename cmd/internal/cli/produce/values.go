@@ -26,7 +26,7 @@ type valueSplitter struct {
 }
 
 func (s *valueSplitter) add(line inputLine) {
-	hasSchema, text := s.p.encodeValue != nil, bytes.TrimSpace(line.text)
+	text := bytes.TrimSpace(line.text)
 	isNull := s.p.nulls && string(line.text) == s.p.null
 	if line.number == 1 && s.p.readsJSON() {
 		s.rejected = checkJSONStart(line.text, s.p.keySeparator != "" && s.p.encodeKey == nil)
@@ -45,7 +45,7 @@ func (s *valueSplitter) add(line inputLine) {
 	case string(text) == "{" && s.p.keySeparator == "" && !isNull:
 		s.closing = bytes.Replace(bytes.TrimRight(line.text, " \t"), text, []byte("}"), 1)
 		s.join(line)
-	case !s.started && hasSchema && s.p.keySeparator == "" && !isNull && text[0] == '[' && !s.isValue(text):
+	case !s.started && s.p.keySeparator == "" && !isNull && text[0] == '[' && !s.isValue(text):
 		s.arrayLine = line.number
 		s.split(line)
 	default:
@@ -68,6 +68,9 @@ func checkJSONStart(line []byte, binaryKeys bool) error {
 }
 
 func (s *valueSplitter) isValue(text []byte) bool {
+	if s.p.inputFormat == "json" { // a record is an object
+		return false
+	}
 	_, err := s.p.encodeValue(text)
 	return err == nil
 }

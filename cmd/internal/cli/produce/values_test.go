@@ -38,3 +38,16 @@ func TestValuesForASchema(t *testing.T) {
 		}
 	}
 }
+
+func TestArrayOfRecords(t *testing.T) {
+	var got []string
+	emit := func(line inputLine) { got = append(got, strings.Join(strings.Fields(string(line.text)), "")) }
+	s := valueSplitter{p: &producer{inputFormat: "json"}, emit: emit}
+	const input = "[\n  {\n    \"value\": 1\n  },\n  {\n    \"value\": 2\n  }\n]\n"
+	if err := errors.Join(readLines(t.Context(), strings.NewReader(input), s.add), s.err()); err != nil {
+		t.Fatal(err)
+	}
+	if fmt.Sprint(got) != `[{"value":1} {"value":2}]` {
+		t.Errorf("got %q", got)
+	}
+}
