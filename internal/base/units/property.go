@@ -65,7 +65,7 @@ func Plain(property, value string) (string, error) {
 	}
 	coarse, isCoarse := coarseUnitOf(property)
 	if isCoarse {
-		units, example = durationUnits[:], "a whole number of "+coarse.name+"s, or such a duration with a unit, as in 7d"
+		units, example = durationUnits[:], "a duration such as 7d in whole "+coarse.name+"s, or their number"
 	}
 	switch {
 	case units == nil || text == "":

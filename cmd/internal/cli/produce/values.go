@@ -45,7 +45,7 @@ func (s *valueSplitter) add(line inputLine) {
 	case string(text) == "{" && s.p.keySeparator == "" && !isNull:
 		s.closing = bytes.Replace(bytes.TrimRight(line.text, " \t"), text, []byte("}"), 1)
 		s.join(line)
-	case !s.started && s.p.keySeparator == "" && !isNull && text[0] == '[' && !s.isValue(text):
+	case !s.started && !isNull && s.opensArray(text):
 		s.arrayLine = line.number
 		s.split(line)
 	default:
@@ -67,12 +67,16 @@ func checkJSONStart(line []byte, binaryKeys bool) error {
 	return nil
 }
 
-func (s *valueSplitter) isValue(text []byte) bool {
-	if s.p.inputFormat == "json" { // a record is an object
+// opensArray reports whether a line starts an array that is not itself a valid input.
+func (s *valueSplitter) opensArray(text []byte) bool {
+	switch {
+	case text[0] != '[' || s.p.keySeparator != "":
 		return false
+	case s.p.inputFormat == "json": // a record is an object
+		return true
 	}
 	_, err := s.p.encodeValue(text)
-	return err == nil
+	return err != nil
 }
 
 // split reads one line of an array. The schema rejects the elements that are not valid JSON.
