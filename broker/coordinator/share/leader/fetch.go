@@ -236,7 +236,10 @@ func (f *fetch) query() (available int64) {
 // it starts the load. Once that is complete, the records count as enough for any fetch, as those
 // of a closed segment do.
 func (f *fetch) available(pt *part) int64 {
-	if a := &pt.answer; a.Remote != nil {
+	a := &pt.answer
+	if a.Remote != nil && f.set.Ordered && f.s.decoded.get(pt.p, f.set.view(), a.Plan.From) != nil {
+		a.Available = int64(max(f.MinBytes, 1)) // nobody would read a loaded block, so it would hold the tier's cache
+	} else if a.Remote != nil {
 		switch cached, err := f.s.cfg.Tier.Reader().Prepare(a.Remote, a.Plan.From, f.ss.wake); {
 		case err != nil:
 			pt.Code = kafka.ErrKafkaStorageError
