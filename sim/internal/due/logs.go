@@ -37,6 +37,8 @@ type Log struct {
 	Settings Settings
 	Offsets
 	Leading, InSync bool
+	// Damped is set while the broker is demoted because it kept failing.
+	Damped bool
 	// Loading is set for a leader whose coordinator has not served in this leader epoch.
 	Loading bool
 	// Moved is set during a reassignment whose replicas are all in sync.
@@ -92,12 +94,18 @@ func (t *Tasks) Log(l *Log, c Clock) {
 	}
 }
 
+// dampedMsMax is the longest time for which a healthy broker stays demoted after relapses.
+const dampedMsMax = 8 * 60_000
+
 // replication requires that a replica grows or joins the ISR. A slow follower catches up only without clients.
 func (t *Tasks) replication(l *Log) {
 	set := l.Settings
 	wait := set.Number("replica.fetch.backoff.ms")
 	if set("leader.replication.throttled.replicas")+set("follower.replication.throttled.replicas") != "" {
 		wait += max(set.paced(fetchedBytes, "leader.replication.throttled.rate"), set.paced(fetchedBytes, "follower.replication.throttled.rate"))
+	}
+	if l.Damped {
+		wait += dampedMsMax
 	}
 	if !l.InSync {
 		t.add(Replication, wait, "%s stays out of sync at offset %d", l.Name, l.End)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/broker/cluster/peerhealth"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/internal/simhook/probe"
@@ -122,6 +123,9 @@ func (s *surveyor) replica(n *world.Node, id probe.Partition, p *metaimage.Parti
 	log.Node = n.ID
 	log.Settings = s.settings(n, metaimage.Resource{Type: metaimage.ResourceTopic, Name: id.Topic})
 	log.InSync, log.Moved = p.InISR(n.ID), len(p.Adding)+len(p.Removing) > 0 && len(p.ISR) == len(p.Replicas)
+	if b := s.img.Broker(n.ID); b != nil {
+		log.Damped = peerhealth.Cause(b.Demotion) == peerhealth.Unstable
+	}
 	if pause, waits := s.retries.Load(ReplicaKey{n.ID, PartitionKey{id.Topic, id.Index}}); waits {
 		log.CleanerRetryMs = float64(pause.(time.Duration).Milliseconds())
 	}
