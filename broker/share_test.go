@@ -391,7 +391,7 @@ func TestShareReadCommitted(t *testing.T) {
 	write()
 	m.expect("")
 	p := write()
-	m.await("1-1#1") // the abort marker, which consumers acknowledge as a gap
+	m.expect("") // the broker completes the abort marker itself
 	c.commitTransaction(p)
 	c.eventually("the commit marker", func() bool { return c.fetch("t", 0, 0).HighWatermark == 4 })
 	m.await("2-3#1")

@@ -184,3 +184,46 @@ func TestCorruptBaseOffsetSkipsNoRecord(t *testing.T) {
 		})
 	}
 }
+
+// librdkafka acknowledges the offsets without a record only if it has also received a record. An acquisition
+// of such offsets alone would stay locked, and would hold the start offset.
+func TestAcquisitionHasRecord(t *testing.T) {
+	run(t, nil, func(w *world) {
+		a, one := w.open("a"), func(f *Fetch) { f.MaxRecords, f.Exact = 1, true }
+		for producer := range int64(2) {
+			w.produceWith(batch.BuilderOptions{Producer: &batch.Producer{ID: producer}, Transactional: true}, "job")
+			w.endTransaction(producer, batch.ControlCommit)
+		}
+		w.wantFetch(a, "0-0#1", one)
+		w.wantFetch(a, "2-2#1", one)
+		w.wantFetch(a, "")
+		w.wantAck(a, append(acks(0, window.Accept), acks(2, window.Accept)...), kafka.ErrNone)
+		w.wantStoredStart(4)
+	})
+}
+
+func TestOffsetsOfCompactedBatch(t *testing.T) {
+	run(t, nil, func(w *world) {
+		b := batch.NewBuilder(batch.BuilderOptions{})
+		for range 4 {
+			w.check(b.Append(batch.NewRecord{}))
+		}
+		raw, err := b.Build(nil)
+		w.check(err)
+		h, _ := batch.ParseHeader(raw)
+		var kept batch.Selection
+		body := raw[batch.HeaderSize:]
+		w.check(kept.Choose(h, body, func(r *batch.Record) bool { return r.Offset == 2 }))
+		raw, err = batch.NewCodecs(batch.Limits{}).AppendSelected(nil, h, body, &kept, -1)
+		w.check(err)
+		f := &fetch{Fetch: &Fetch{Memory: &memory{}}, s: w.s, set: w.s.settingsOf("g")}
+		for offsets, want := range map[window.Range]bool{
+			{First: 0, Last: 1}: false, {First: 3, Last: 3}: false, {First: 2, Last: 2}: true, {First: 0, Last: 3}: true,
+		} {
+			pt := &part{p: &partition{s: w.s}, Fetched: Fetched{Acquired: []window.Acquired{{Range: offsets}}}}
+			if got := f.hasRecord(pt, raw); got != want {
+				t.Errorf("offsets %v have a record: %t", offsets, got)
+			}
+		}
+	})
+}

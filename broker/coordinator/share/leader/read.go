@@ -120,6 +120,11 @@ func (f *fetch) acquireStored(pt *part, plan seglog.ReadPlan, records int64) (mo
 		ext.Release()
 		return moved, nil
 	}
+	if !f.hasRecord(pt, ext.Unsealed()) {
+		ext.Release()
+		f.archiveAcquired(pt)
+		return true, nil
+	}
 	f.held += cap(ext.Unsealed())
 	first := slices.IndexFunc(sc.found.Batches, func(b window.Range) bool { return b.Last >= pt.Acquired[0].First })
 	last := slices.IndexFunc(sc.found.Batches, func(b window.Range) bool { return b.Last >= pt.Acquired[len(pt.Acquired)-1].Last })

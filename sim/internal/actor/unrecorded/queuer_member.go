@@ -136,7 +136,8 @@ func (e *episode) checkFetch(m *queueMember, f *queueFetch, resp *kmsg.ShareFetc
 	e.expect(due == nil || !enough, "the fetch %+v waited for %v, although %+v was available", *f, elapsed, due)
 	for p := range e.logs {
 		log := &e.logs[p]
-		simple := !e.delays && !slices.ContainsFunc(log.records, func(r *queued) bool { return r.hidden || r.deleted })
+		skipped := func(r *queued) bool { return r.marker || r.optional() }
+		simple := !e.delays && !slices.ContainsFunc(log.records, skipped)
 		if !got && m.reads[p] && f.wait >= queuePrompt && (enough || simple) {
 			r := log.available(&e.queueRules, took.from-time.Nanosecond)
 			e.expect(r == nil, "the fetch %+v returned nothing, although %+v was available", *f, r)
@@ -207,7 +208,8 @@ func (e *episode) misuse(m *queueMember) {
 	default:
 		acks, log := e.decide(m, p, false, true), &e.logs[p]
 		others := slices.DeleteFunc(slices.Clone(log.records), func(r *queued) bool {
-			return r.member == m.id || r.hidden || r.deleted || r.earliest(&e.queueRules, e.now()+queuePrompt).complete
+			s := r.earliest(&e.queueRules, e.now()+queuePrompt)
+			return r.member == m.id || s.optional() || s.complete
 		})
 		wrong := actor.Pick(draw, append(others, &queued{offset: log.end + draw.Int64N(2)})...)
 		acks = append(acks, queueAck{wrong, p, ackAccept})

@@ -75,15 +75,18 @@ func (l *queueLog) at(offset int64) *queued {
 	return nil
 }
 
-// startBounds returns the bounds of the stored start offset between two times. The broker completes hidden
-// and deleted records and dead letters in the background.
+// optional reports whether the broker may complete the offset without delivering it.
+func (r *queued) optional() bool { return r.hidden || r.deleted || r.marker && r.member == "" }
+
+// startBounds returns the bounds of the stored start offset between two times. The broker completes optional
+// offsets and dead letters in the background.
 func (l *queueLog) startBounds(rules *queueRules, from, to time.Duration) (least, most int64) {
 	least, most = l.end, l.end
 	for _, r := range l.records {
 		if s := r.latest(rules, from); !s.complete || s.discarded && (rules.letters || s.until.to > from) {
 			least = min(least, r.offset)
 		}
-		if s := r.earliest(rules, to); !s.complete && !s.hidden && !s.deleted {
+		if s := r.earliest(rules, to); !s.complete && !s.optional() {
 			most = min(most, r.offset)
 		}
 	}
@@ -94,6 +97,9 @@ func (l *queueLog) startBounds(rules *queueRules, from, to time.Duration) (least
 func (l *queueLog) available(rules *queueRules, at time.Duration) *queued {
 	start, _ := l.startBounds(rules, at, at)
 	for _, r := range l.records {
+		if r.marker { // the broker delivers it only beside a record
+			continue
+		}
 		if s := r.latest(rules, at); s.free() && s.until.to <= at && r.offset < start+queueLocksMax {
 			return r
 		}
