@@ -27,6 +27,9 @@ func (f *fetch) limitRecords() {
 	f.ss.pacing.mu.Lock()
 	defer f.ss.pacing.mu.Unlock()
 	f.limit = f.ss.pacing.Limit(now)
+	if wait, withheld := f.ss.pacing.Withheld(now); withheld {
+		f.limit, f.MaxWait = 0, min(f.MaxWait, wait)
+	}
 	if f.limit <= f.MaxRecords {
 		f.MaxRecords, f.Exact = f.limit, true
 	}

@@ -42,3 +42,24 @@ func TestPacingSplitsBatch(t *testing.T) {
 		w.wantFetch(slow, "1-1#2") // its locks have expired
 	})
 }
+
+// franz-go fetches while the application works. If a job takes more than half of the lock duration, the lock
+// of the next one would expire, and so would that of each later delivery.
+func TestPacingWithholdsPrefetch(t *testing.T) {
+	run(t, config.Map{"moldau.share.pacing.enable": "true"}, func(w *world) {
+		a := w.open("a")
+		w.produce(make([]string, 30)...)
+		w.wantFetch(a, "0-0#1")
+		w.wantFetch(a, "")
+		w.accept(a, 0, 0, 20*time.Second)
+		w.wantFetch(a, "1-1#1")
+		w.pass(20 * time.Second)
+		began := w.s.cfg.Clock.Mono()
+		w.wantFetch(a, "", func(f *Fetch) { f.MaxWait = time.Minute })
+		if waited := w.s.cfg.Clock.Mono().Sub(began); waited > time.Second {
+			t.Errorf("an acknowledgement would wait %v behind the fetch", waited)
+		}
+		w.wantAck(a, acks(1, window.Renew), kafka.ErrNone)
+		w.wantFetch(a, "2-2#1") // a member that renews its locks can hold several records
+	})
+}

@@ -8,6 +8,8 @@
 //     short, so that the other members get their part of a backlog.
 //   - The limit falls only if the member needs more than half of the lock duration for it. Noise
 //     therefore does not slow a fast member down.
+//   - At a limit of one, the member gets no record while it holds one. A client that prefetches
+//     would otherwise need two jobs' time for each lock.
 package pace
 
 import (
@@ -29,6 +31,10 @@ const (
 	// horizonRounds is the horizon as a multiple of the shortest round. A member may spend that time
 	// on any poll, for example to commit to a database. It then loses only an eighth of its throughput.
 	horizonRounds = 8
+	// pauseMin and pauseMax limit the wait of a fetch that gets no record, because acknowledgements
+	// wait behind it. Between them, the wait is pauseShare of the time that the job has taken.
+	pauseMin, pauseMax = time.Millisecond, 250 * time.Millisecond
+	pauseShare         = 4
 )
 
 // Delivery is the records of one partition in a response, in offset order.
@@ -57,6 +63,14 @@ type round struct {
 func (p *Pacer) Limit(now clock.Mono) int64 {
 	p.expire(now)
 	return max(p.limit, 1)
+}
+
+// Withheld reports whether a fetch must not acquire any record, and returns its longest wait.
+func (p *Pacer) Withheld(now clock.Mono) (wait time.Duration, withheld bool) {
+	if p.Limit(now) > 1 || p.round == nil || p.round.renewed {
+		return 0, false
+	}
+	return min(max(now.Sub(p.round.began)/pauseShare, pauseMin), pauseMax), true
 }
 
 // Delivered reports the records of a response. The Pacer keeps the list.

@@ -47,6 +47,7 @@ type queueRules struct {
 	letters, copies  bool
 	// unnamed is set if the group names no dead-letter topic, so that the broker creates the default one.
 	unnamed bool
+	paced   bool
 }
 
 // episode is the life of one queue.
@@ -204,7 +205,8 @@ func (e *episode) configure(reset string) bool {
 	set(e.delays, "moldau.share.delay.header", delayHeader)
 	set(e.letters && !e.unnamed, "errors.deadletterqueue.topic.name", e.lettersTopic())
 	set(!e.letters, "errors.deadletterqueue.topic.name", "")
-	set(e.Env.Rand.IntN(2) == 0, "moldau.share.pacing.enable", false)
+	e.paced = e.Env.Rand.IntN(2) != 0
+	set(!e.paced, "moldau.share.pacing.enable", false)
 	set(e.copies, "errors.deadletterqueue.copy.record.enable", true)
 	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	resp, ok := e.request(actor.AnyNode, req).(*kmsg.IncrementalAlterConfigsResponse)

@@ -19,6 +19,9 @@ type queueMember struct {
 	session *actor.Link // the connection of the share session, or nil
 	epoch   int32
 	reads   [2]bool // the partitions in the session
+	// soleUntil is the latest end of the lock, if the member's last delivery had one record. Until then, pacing
+	// may withhold further records.
+	soleUntil time.Duration
 }
 
 // queueFetch holds the parameters of a ShareFetch request.
@@ -118,18 +121,29 @@ func (e *episode) checkFetch(m *queueMember, f *queueFetch, resp *kmsg.ShareFetc
 			due = e.logs[p].available(&e.queueRules, at)
 		}
 	}
-	got := false
+	got, offsets := false, int64(0)
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			if e.succeeds("an acknowledgement", p.AcknowledgeErrorCode); e.succeeds("the fetch of a partition", p.ErrorCode) && len(p.AcquiredRecords) > 0 {
 				got = e.expect(m.reads[p.Partition], "partition %d is not in the session", p.Partition)
 				e.acquire(m, &e.logs[p.Partition], p, span{max(took.from, took.to-queuePrompt), took.to})
+				for _, a := range p.AcquiredRecords {
+					offsets += a.LastOffset - a.FirstOffset + 1
+				}
 			}
 		}
 	}
 	elapsed, enough := took.to-took.from, min(f.minBytes, f.maxBytes) <= 1
 	e.expect(elapsed <= f.wait+queuePrompt, "the fetch %+v took %v", *f, elapsed)
+	switch {
+	case offsets == 0 && took.from < m.soleUntil:
+		return
+	case offsets == 1 && e.paced:
+		m.soleUntil = took.after(queueLock).to
+	case offsets > 0:
+		m.soleUntil = 0
+	}
 	// As in Kafka, records below the active segment end the wait regardless of minBytes.
 	satisfied := got && (f.minBytes == 1 || f.maxBytes < f.minBytes || e.rolls)
 	e.expect(elapsed >= f.wait || f.minBytes == 0 || satisfied, "the fetch %+v returned after %v", *f, elapsed)
