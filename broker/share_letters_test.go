@@ -37,7 +37,7 @@ func TestShareDefaultDeadLetters(t *testing.T) {
 	m := n.queue().exhaust()
 	m.awaitCompletion()
 	want := "= topic:t partition:0 offset:0 group:g delivery.count:5 " +
-		"message:Offset delivery count exceeded the threshold."
+		"message:Offset delivery count exceeded the threshold. moldau.timestamp:1700000000000"
 	if got := m.deadLettersIn("t-share-dlq"); !slices.Equal(got, []string{want}) {
 		t.Errorf("dead letters %q", got)
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 // The prefixes of the headers that each writer adds. SQL uses the headers of Streams.
@@ -42,6 +44,7 @@ type Letter struct {
 
 	writer  string
 	noInput bool
+	stamp   string // the original's timestamp in milliseconds, or empty
 }
 
 // writerOf returns the header prefix of the last writer, and the index of its topic header. A record
@@ -83,7 +86,7 @@ func Parse(r *kgo.Record) *Letter {
 	empty := l.Key == nil && l.Value == nil && len(l.Headers) == 0
 	switch writer {
 	case share:
-		l.Incomplete = empty
+		l.Incomplete, l.stamp = empty, fields[shareapi.DeadLetterTimestamp]
 	case streams:
 		l.Incomplete = slices.ContainsFunc(strings.Split(fields["omitted"], ","), func(part string) bool { return part != "" && part != "message" })
 		l.noInput = fields["offset"] == "-1" || l.Topic == "punctuation" && empty && !l.Incomplete
@@ -144,6 +147,9 @@ const skewMax = time.Second
 // Describes reports whether the record at the letter's position can be the one that failed. A topic
 // that was recreated has newer records at the same offsets.
 func (l *Letter) Describes(r *kgo.Record) bool {
+	if l.stamp != "" {
+		return l.stamp == strconv.FormatInt(r.Timestamp.UnixMilli(), 10)
+	}
 	return !r.Timestamp.After(l.Timestamp.Add(skewMax)) && (l.Key == nil || bytes.Equal(l.Key, r.Key))
 }
 

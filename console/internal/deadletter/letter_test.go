@@ -54,3 +54,15 @@ func TestRecreatedTopic(t *testing.T) {
 		t.Error("a dead letter must describe only an earlier record with its key")
 	}
 }
+
+// A producer chooses its timestamps, so they can be ahead of the broker's clock, or old in a recreated topic.
+func TestShareLetterNamesTimestamp(t *testing.T) {
+	l := Parse(&kgo.Record{Timestamp: time.UnixMilli(1000), Headers: []kgo.RecordHeader{
+		{Key: share + "topic", Value: []byte("a")}, {Key: share + "moldau.timestamp", Value: []byte("60000")},
+	}})
+	for ms, want := range map[int64]bool{60000: true, 60001: false, 500: false} {
+		if got := l.Describes(&kgo.Record{Timestamp: time.UnixMilli(ms)}); got != want {
+			t.Errorf("the letter describes a record with the timestamp %d: %t", ms, got)
+		}
+	}
+}

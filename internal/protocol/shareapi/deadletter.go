@@ -10,6 +10,10 @@ import (
 // tenant and the prefixed ACLs of its source.
 const DeadLetterSuffix = "-share-dlq"
 
+// DeadLetterTimestamp ends the name of the header with the timestamp of the failed record, in milliseconds. It
+// tells that record from another one at the same offset, as in a recreated topic.
+const DeadLetterTimestamp = "moldau.timestamp"
+
 // topicNameMax is the maximum length of a topic name.
 const topicNameMax = 249
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 const (
@@ -94,6 +96,7 @@ func (p *partition) forwardSome(set *settings, letters []window.DeadLetter) (las
 		return 0, 0, err
 	}
 	b := letterBatch{p: p, letters: letters, copies: set.DeadLetterCopyRecord, limit: limit, now: p.s.cfg.Clock.Wall(), builder: batch.NewBuilder(batch.BuilderOptions{})}
+	b.stamps = set.DeadLetterDefault
 	if err := b.fill(); err != nil || b.builder.Count() == 0 {
 		return b.last, 0, err
 	}
@@ -133,6 +136,7 @@ type letterBatch struct {
 	p       *partition
 	letters []window.DeadLetter
 	copies  bool
+	stamps  bool // a topic that a group names has only the headers of KIP-1191
 	limit   int
 	now     int64
 
@@ -192,11 +196,14 @@ func (b *letterBatch) fillDeleted() error {
 	return b.err
 }
 
+// unread is the timestamp of a record that could not be read.
+const unread = math.MinInt64
+
 // addUnread adds the letters for the offsets first to last without a copy of their records.
 func (b *letterBatch) addUnread(first, last int64) {
 	for _, l := range b.letters {
 		for offset := max(first, l.First); offset <= min(last, l.Last) && !b.full; offset++ {
-			b.add(&batch.Record{Offset: offset})
+			b.add(&batch.Record{Offset: offset, Timestamp: unread})
 		}
 	}
 }
@@ -218,6 +225,11 @@ func (b *letterBatch) add(r *batch.Record) {
 		return
 	}
 	letter := batch.NewRecord{Timestamp: b.now, Headers: b.context(l, r.Offset)}
+	if b.stamps && !b.copies && r.Timestamp != unread {
+		letter.Headers = append(letter.Headers, batch.RecordHeader{
+			Key: []byte(headerPrefix + shareapi.DeadLetterTimestamp), Value: strconv.AppendInt(nil, r.Timestamp, 10),
+		})
+	}
 	if b.copies {
 		whole := batch.NewRecord{Timestamp: b.now, Key: r.Key, Value: r.Value}
 		for it := r.Headers(); ; {

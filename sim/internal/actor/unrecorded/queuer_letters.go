@@ -87,7 +87,9 @@ func (e *episode) checkLetter(partition int, r queued, letter *records.Record) {
 	fmt.Fprintf(&want, "%[1]stopic=%[2]s %[1]spartition=%[3]d %[1]soffset=%[4]d %[1]sgroup=%[2]s %[1]sdelivery.count=%[5]d %[1]smessage=%[6]s ",
 		letterPrefix, e.name, partition, r.offset, r.count, message)
 	for _, h := range letter.Headers {
-		fmt.Fprintf(&got, "%s=%s ", h.Key, h.Value)
+		if !e.unnamed || h.Key != letterPrefix+"moldau.timestamp" {
+			fmt.Fprintf(&got, "%s=%s ", h.Key, h.Value)
+		}
 	}
 	note, ok := strings.CutPrefix(got.String(), want.String())
 	e.expect(ok && (r.deleted || (note != "") == (e.copies && !fits)), "a dead letter has the headers %q instead of %q", &got, &want)
