@@ -45,7 +45,7 @@ type Blocker struct {
 	// Waiting is the number of later records with the same key.
 	Waiting int64 `json:"waiting"`
 	// Key is the beginning of the key. It is nil if the client may not read the topic.
-	Key []byte `json:"key,omitempty"`
+	Key []byte `json:"key,omitzero"`
 }
 
 // HideKeys removes the keys. o may be nil.
