@@ -218,7 +218,8 @@ func TestOffsetsOfCompactedBatch(t *testing.T) {
 		w.check(err)
 		f := &fetch{Fetch: &Fetch{Memory: &memory{}}, s: w.s, set: w.s.settingsOf("g")}
 		for offsets, want := range map[window.Range]bool{
-			{First: 0, Last: 1}: false, {First: 3, Last: 3}: false, {First: 2, Last: 2}: true, {First: 0, Last: 3}: true,
+			{First: 0, Last: 1}: false, {First: 3, Last: 3}: false,
+			{First: 2, Last: 2}: true, {First: 0, Last: 3}: true,
 		} {
 			pt := &part{p: &partition{s: w.s}, Fetched: Fetched{Acquired: []window.Acquired{{Range: offsets}}}}
 			if got := f.hasRecord(pt, raw); got != want {

@@ -76,7 +76,7 @@ func (l *queueLog) at(offset int64) *queued {
 }
 
 // optional reports whether the broker may complete the offset without delivering it.
-func (r *queued) optional() bool { return r.hidden || r.deleted || r.marker && r.member == "" }
+func (r *queued) optional() bool { return r.hidden || r.deleted || (r.marker && r.member == "") }
 
 // startBounds returns the bounds of the stored start offset between two times. The broker completes optional
 // offsets and dead letters in the background.
