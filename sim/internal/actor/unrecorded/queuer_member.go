@@ -19,8 +19,8 @@ type queueMember struct {
 	session *actor.Link // the connection of the share session, or nil
 	epoch   int32
 	reads   [2]bool // the partitions in the session
-	// soleUntil is the latest end of the lock, if the member's last delivery had one record. Until then, pacing
-	// may withhold further records.
+	// soleUntil is the latest end of the lock, if the member's last delivery may have met a limit of one.
+	// Until then, pacing may withhold further records.
 	soleUntil time.Duration
 }
 
@@ -136,10 +136,11 @@ func (e *episode) checkFetch(m *queueMember, f *queueFetch, resp *kmsg.ShareFetc
 	}
 	elapsed, enough := took.to-took.from, min(f.minBytes, f.maxBytes) <= 1
 	e.expect(elapsed <= f.wait+queuePrompt, "the fetch %+v took %v", *f, elapsed)
+	waited := f.wait > 0 && elapsed >= min(f.wait, queuePrompt/3)
 	switch {
 	case offsets == 0 && took.from < m.soleUntil:
 		return
-	case offsets == 1 && e.paced:
+	case e.paced && (offsets == 1 || (offsets > 0 && waited)): // the limit can fall while a fetch waits
 		m.soleUntil = took.after(queueLock).to
 	case offsets > 0:
 		m.soleUntil = 0
