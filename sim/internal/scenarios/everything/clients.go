@@ -54,7 +54,13 @@ func (c *combination) addConsumerGroups() {
 
 func (c *combination) addShareGroups() {
 	c.ProvenBy("share-groups", "group-stable group=q ")
-	groups.Share(c.Generator, 2, !c.Has("cluster-level") && c.Rand.IntN(2) == 0) // the order needs the newest level
+	ordered := !c.Has("cluster-level") && c.Rand.IntN(2) == 0 // the order needs the newest level
+	groups.Share(c.Generator, 2, ordered)
+	if ordered && c.Has("tiering") {
+		// An ordered group often reads from the store. A cache of a few blocks, which other consumers hold for
+		// seconds, would make it slower than the producers.
+		c.Set("moldau.tier.cache.bytes", 1_000_000)
+	}
 	c.switchVersion(metaimage.FeatureShareVersion, 2)
 }
 
