@@ -35,13 +35,13 @@ func TestSeparateRoles(t *testing.T) {
 		for id := int32(1); id <= 2*node.Nodes; id++ {
 			switch {
 			case id == active:
-				lines = append(lines, fmt.Sprintf(`%d - - - active 127\.0\.0\.1:\d+`, id))
+				lines = append(lines, fmt.Sprintf(`%d - - - active 127\.0\.0\.1:\d+ -`, id))
 			case id <= node.Nodes:
-				lines = append(lines, fmt.Sprintf(`%d - - - voter 127\.0\.0\.1:\d+`, id))
+				lines = append(lines, fmt.Sprintf(`%d - - - voter 127\.0\.0\.1:\d+ -`, id))
 			case slices.Contains(down, id):
-				lines = append(lines, fmt.Sprintf(`%d 127\.0\.0\.1:\d+ - fenced - -`, id))
+				lines = append(lines, fmt.Sprintf(`%d 127\.0\.0\.1:\d+ - fenced - - \S+`, id))
 			default:
-				lines = append(lines, fmt.Sprintf(`%d 127\.0\.0\.1:\d+ - in service - -`, id))
+				lines = append(lines, fmt.Sprintf(`%d 127\.0\.0\.1:\d+ - in service - - v\S+`, id))
 			}
 		}
 		return lines
