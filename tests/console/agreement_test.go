@@ -61,7 +61,7 @@ func (l *ledger) fill(topic, flags string) {
 	l.write(l.client(kgo.RecordPartitioner(kgo.RoundRobinPartitioner())), topic, "a", "b", "c", "d", "e")
 }
 
-// holdQueue creates a queue with five records. A member holds the first two, and the third is rejected.
+// holdQueue creates a queue with five records. Two members hold the first two, and the third is rejected.
 func (l *ledger) holdQueue() {
 	l.fill("jobs", "")
 	l.cli("config alter group " + queueName + " -c share.auto.offset.reset=earliest")
@@ -70,13 +70,15 @@ func (l *ledger) holdQueue() {
 	l.must(err)
 	// A client would prefetch the remaining records.
 	req := kmsg.NewPtrShareFetchRequest()
-	req.GroupID, req.MemberID = new(queueName), new("AAAAAAAAAAAAAAAAAAAAAg")
+	req.GroupID = new(queueName)
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.MaxRecords, req.BatchSize = 1000, 1, 1<<20, 1, 1
 	req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topics["jobs"].ID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}
 	brokers, err := l.admin.ListBrokers(l.Context())
 	l.must(err)
-	leader := l.client(kgo.ConnIdleTimeout(5 * settleTimeout)).Broker(int(brokers[0].NodeID))
-	for range 2 { // a new member gets one record per fetch
+	// A new member holds only one record.
+	for _, member := range []string{"AAAAAAAAAAAAAAAAAAAAAg", "AAAAAAAAAAAAAAAAAAAAAw"} {
+		req.MemberID = &member
+		leader := l.client(kgo.ConnIdleTimeout(5 * settleTimeout)).Broker(int(brokers[0].NodeID))
 		wait.For(l, waitTimeout, func() error {
 			resp, err := req.RequestWith(l.Context(), leader)
 			l.must(err)
