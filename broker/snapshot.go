@@ -70,7 +70,8 @@ func (b *Broker) snapshotBroker(s *observe.Snapshot, manager *shard.Manager, img
 	s.Schemas = b.validation.Reports()
 	status.Clients(&s.Clients, b.handler.WithClientMetrics, b.cfg.Clock.Mono())
 	s.FetchSessions = b.handler.FetchSessions()
-	s.Shares = status.Shares(b.handler.Shares())
+	s.Shares = status.Shares(b.handler.Shares().Stats())
+	s.ShareStalls = status.ShareStalls(b.handler.Shares())
 	status.Topics(s, b.handler.Stats(), manager.Image)
 }
 

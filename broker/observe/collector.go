@@ -65,7 +65,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e.cleaner(&s.Cleaner)
 	e.controller(&s)
 	e.groups(&s)
-	e.shares(&s.Shares)
+	e.shares(&s.Shares, s.ShareStalls)
 	e.lag(s.Groups)
 	e.tenants(s.Tenants)
 	e.encryption(&s.Encryption)

@@ -75,7 +75,7 @@ func sample() *source {
 		Tenants:    []Tenant{{Name: "payments", Bytes: 50, MaxBytes: 100, Partitions: 3, Produced: 70, RejectedBatches: 2}},
 		Schemas:    []schemaapi.Report{{Topic: "orders", Rejected: 3, Clients: []schemaapi.Violations{{Client: schemaapi.Client{ID: "app", Principal: "User:ann", Host: "h"}, Rejected: 3}}}},
 		Groups:     []Group{{"near", 5, 0.5}, {"far", 9, 720}}, LogLinesDropped: 5,
-		Shares: Shares{Waiting: 1000, Stalls: []ShareStall{{"workers", "jobs", 2, 17, 90_500}}},
+		Shares: Shares{Waiting: 1000}, ShareStalls: []ShareStall{{"workers", "jobs", 2, 17, 90_500}},
 	}
 }
 

@@ -10,7 +10,6 @@ type Shares struct {
 	Locked, Delayed, Archiving int64
 	// Waiting is the current number of records that wait for an earlier record of their key.
 	Waiting int64
-	Stalls  []ShareStall
 	// The remaining fields count records since the broker started.
 	Acquired, Accepted, Released, Rejected, Renewed, Expired, Exhausted, DeadLettered int64
 }
@@ -32,7 +31,7 @@ func (e emitter) shareStall(s *ShareStall) {
 		"Offset of the record that keeps an ordered share partition at its limit.", float64(s.Offset), labels...)
 }
 
-func (e emitter) shares(s *Shares) {
+func (e emitter) shares(s *Shares, stalls []ShareStall) {
 	e.gauge("kafka_server_sharesessioncache_sharesessionscount", "Number of share sessions.", float64(s.Sessions))
 	e.gauge("moldau_share_partitions", "Number of share partitions that this broker has loaded for consumers.", float64(s.Partitions))
 	held := func(state string, n int64) {
@@ -44,8 +43,8 @@ func (e emitter) shares(s *Shares) {
 	held("delayed", s.Delayed)
 	held("archiving", s.Archiving)
 	held("waiting", s.Waiting)
-	for i := range s.Stalls {
-		e.shareStall(&s.Stalls[i])
+	for i := range stalls {
+		e.shareStall(&stalls[i])
 	}
 	ended := func(outcome string, n int64) {
 		e.counter("moldau_share_deliveries_ended_total", "Deliveries to share consumers that were accepted, released or rejected, or whose lock expired.", uint64(n), "outcome", outcome)

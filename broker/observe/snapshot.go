@@ -49,6 +49,7 @@ type Snapshot struct {
 	Tier          *Tier      // nil if the node does not use an object store
 	StorePath     *StorePath // nil if the node has no rack
 	Shares        Shares
+	ShareStalls   []ShareStall
 	Backup        Backup
 	Repair        Repair
 	Schemas       []schemaapi.Report

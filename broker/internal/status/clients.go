@@ -31,15 +31,18 @@ func topicStats(name string, t *api.TopicStats) observe.Topic {
 	}
 }
 
-// Shares returns the metrics of share partitions.
-func Shares(service *leader.Service) observe.Shares {
-	st := service.Stats()
-	var stalls []observe.ShareStall
+// ShareStalls returns the ordered share partitions that admit no new records.
+func ShareStalls(service *leader.Service) (stalls []observe.ShareStall) {
 	for _, s := range service.Stalls() {
 		stalls = append(stalls, observe.ShareStall(s))
 	}
+	return stalls
+}
+
+// Shares returns the metrics of share partitions.
+func Shares(st leader.Stats) observe.Shares {
 	return observe.Shares{
-		Waiting: st.Waiting, Stalls: stalls,
+		Waiting:  st.Waiting,
 		Sessions: st.Sessions, Partitions: st.Partitions, Locked: st.Locked, Delayed: st.Delayed, Archiving: st.Archiving,
 		Acquired: st.Acquired, Accepted: st.Accepted, Released: st.Released, Rejected: st.Rejected, Renewed: st.Renewed,
 		Expired: st.Expired, Exhausted: st.Exhausted, DeadLettered: st.DeadLettered,
