@@ -194,7 +194,7 @@ bin/sim:
 sim: bin/sim ## simulate a cluster, its clients and faults from a seed (SHRINK=1, TIMELINE=1, PLANT=name, FILE=scenario.json)
 	@bin/sim run $(SIM)
 
-sim-ci: bin/sim ## 604 seeds spread over all scenarios; without ENGINE, also a few on wasm
+sim-ci: bin/sim ## 619 seeds spread over all scenarios; without ENGINE, also a few on wasm
 	@bin/sim ci $(SIM)
 
 sim-race: ## one seed of each scenario without third-party libraries, with the race detector (needs a C compiler)

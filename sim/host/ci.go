@@ -14,7 +14,7 @@ import (
 // because nondeterminism shows in any seed that reaches its source. "sim determinism" is the more
 // thorough check.
 const (
-	ciSeeds     = 604
+	ciSeeds     = 619
 	ciWasmSeeds = 8
 	// ciDuration is the mean duration of these runs.
 	ciDuration = 30 * time.Second
