@@ -136,14 +136,11 @@ func (e *episode) checkFetch(m *queueMember, f *queueFetch, resp *kmsg.ShareFetc
 	}
 	elapsed, enough := took.to-took.from, min(f.minBytes, f.maxBytes) <= 1
 	e.expect(elapsed <= f.wait+queuePrompt, "the fetch %+v took %v", *f, elapsed)
-	waited := f.wait > 0 && elapsed >= min(f.wait, queuePrompt/3)
 	switch {
 	case offsets == 0 && took.from < m.soleUntil:
 		return
-	case e.paced && (offsets == 1 || (offsets > 0 && waited)): // the limit can fall while a fetch waits
+	case offsets > 0 && e.paced: // even a large delivery, because the limit can fall during its fetch
 		m.soleUntil = took.after(queueLock).to
-	case offsets > 0:
-		m.soleUntil = 0
 	}
 	// As in Kafka, records below the active segment end the wait regardless of minBytes.
 	satisfied := got && (f.minBytes == 1 || f.maxBytes < f.minBytes || e.rolls)
