@@ -170,9 +170,9 @@ func (c *Config) run(ctx context.Context, one Case) (Result, error) {
 	if err := wait.Until(joining, w.allWork); err != nil {
 		return Result{}, errors.Join(err, context.Cause(ctx))
 	}
-	time.Sleep(c.Warm)
+	time.Sleep(c.Warm) // the workers reach their steady rate
 	before, errBefore := c.read(w)
-	time.Sleep(c.Duration)
+	time.Sleep(c.Duration) // the measured interval
 	after, errAfter := c.read(w)
 	if err := errors.Join(errBefore, errAfter, context.Cause(ctx)); err != nil {
 		return Result{}, err

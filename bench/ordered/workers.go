@@ -83,7 +83,7 @@ func (w *workers) consume(ctx context.Context, consumer int) error {
 			return err
 		}
 		for r := range fetches.RecordsAll() {
-			time.Sleep(work)
+			time.Sleep(work) // stands for the job
 			if err := w.finish(consumer, string(r.Key), r.Offset); err != nil {
 				return err
 			}

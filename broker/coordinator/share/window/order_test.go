@@ -125,7 +125,7 @@ func (m *orderModel) take(member string, records int64) []Acquired {
 func (m *orderModel) acknowledge(t *rapid.T) {
 	held := slices.DeleteFunc(slices.Clone(m.w.runs), func(r run) bool { return r.state != state.Acquired })
 	if len(held) == 0 {
-		t.Skip()
+		t.Skip("no record is acquired") // rapid then draws another action
 	}
 	r := rapid.SampledFrom(held).Draw(t, "run")
 	offset := rapid.Int64Range(r.First, r.Last).Draw(t, "offset")

@@ -92,7 +92,8 @@ func (p *plan) mergeFiles(repair bool) (missing []string, err error) {
 		return nil, err
 	}
 	recorded, next := stored, recordOf(after)
-	if p.isReleased = stored == nil; p.isReleased {
+	p.isReleased = stored == nil
+	if p.isReleased {
 		recorded = previous.releasedRecord(before)
 	}
 	for _, name := range clikit.SortedKeys(after) {
