@@ -48,6 +48,11 @@ func (r *chartRelease) checkLag(client []kgo.Opt) {
 	r.Await("poddisruptionbudget/moldau", "{.status.disruptionsAllowed}", "0")
 	r.expectNoEviction("moldau-2")
 	r.rejects("podAnnotations.restart=now", chartNotReady)
+	others := r.pods("moldau-0", "moldau-2")
+	r.Kubectl("rollout", "restart", "statefulset/moldau")
+	r.Await("statefulset/moldau", "{.status.observedGeneration}", r.Get("statefulset/moldau", "{.metadata.generation}"))
+	r.expectUntouched(others, "moldau-0", "moldau-2")
+	r.Kubectl("rollout", "undo", "statefulset/moldau")
 
 	r.moldau("config alter broker 1 -d follower.replication.throttled.rate", "") // through the bootstrap service
 	Eventually(t, "an allowed eviction", func() error { return r.evict("moldau-2") })

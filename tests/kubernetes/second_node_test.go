@@ -40,18 +40,35 @@ func (n *Namespace) awaitReadiness(pod, want string) {
 	n.Await("pod/"+pod, "{.status.containerStatuses[0].ready}", want)
 }
 
-// TestChartRolloutWaitsForFailedNode lets node 0 fail after a rollout has passed the chart's checks.
+// TestChartRolloutWaitsForFailedNode starts rollouts that skip the chart's checks while node 0 is down.
 func TestChartRolloutWaitsForFailedNode(t *testing.T) {
 	r := newChartRelease(t)
 	r.image, r.set = r.CurrentImage(t), []string{chartOpen}
 	r.deploy()
-	next := r.pods("moldau-1")
+	r.deploy("podAnnotations.revision=second")
+	healthy := r.pods("moldau-1", "moldau-2")
 	// The liveness probe would restart a node that is only paused, so node 0 loses its image.
 	r.Kubectl("set", "image", "pod/moldau-0", "moldau=localhost/missing:1")
-	r.awaitReadiness("moldau-0", "false")
-	r.Kubectl("rollout", "restart", "statefulset/moldau")
-	r.Await("statefulset/moldau", "{.status.updatedReplicas}", "1")
+	r.Await("poddisruptionbudget/moldau", "{.status.currentHealthy}", "2")
+	for _, start := range []func(){
+		func() { r.Kubectl("rollout", "restart", "statefulset/moldau") },
+		func() { r.Helm("rollback", "moldau", "1") },
+	} {
+		start()
+		// The controller reports a generation after it has tried to delete the first pod.
+		r.Await("statefulset/moldau", "{.status.observedGeneration}", r.Get("statefulset/moldau", "{.metadata.generation}"))
+		r.expectUntouched(healthy, "moldau-1", "moldau-2")
+	}
+	Eventually(t, "the reason", func() error {
+		events := r.Kubectl("get", "events", "--field-selector=reason=FailedDelete")
+		return wait.Expect(strings.Contains(events, "another node is down or out of sync"), "got %s", events)
+	})
+	r.Await("endpointslices", "{.items[?(@.metadata.generateName=='moldau-')].endpoints[?(@.conditions.ready==true)].conditions.ready}", "true true")
+	r.expectNoEviction("moldau-1")
 
+	t.Log("restart a second node on purpose")
+	r.Helm(append([]string{"upgrade", "moldau", chartDir}, r.flags("allowDowntime=true")...)...)
+	r.Await("statefulset/moldau", "{.status.updatedReplicas}", "1")
 	Eventually(t, "the restarted node", func() error { return r.hasAddress("moldau-2") })
 	probe := r.Get("pod/moldau-2", "http://{.status.podIP}:9644{.spec.containers[0].readinessProbe.httpGet.path}")
 	chartRequest(t, r.HTTP(nil), "GET", probe, "", "503 broker 0 is down")
@@ -59,14 +76,31 @@ func TestChartRolloutWaitsForFailedNode(t *testing.T) {
 	r.Await("poddisruptionbudget/moldau", "{.status.disruptionsAllowed}", "0")
 	r.expectNoEviction("moldau-1")
 	r.expectNoEviction("moldau-2")
-	bootstrap := []kgo.Opt{kgo.SeedBrokers("moldau." + r.Name + ".svc:9092"), r.Dialer(nil)}
-	r.metadata(bootstrap...)
-	if now := r.pods("moldau-1"); now != next {
-		t.Fatalf("the rollout has stopped a second node: got %s, want %s", now, next)
-	}
+	r.metadata(kgo.SeedBrokers("moldau."+r.Name+".svc:9092"), r.Dialer(nil))
+	r.expectUntouched(strings.Fields(healthy)[0]+" ", "moldau-1")
 
+	t.Log("repair the node while a rollout waits")
+	r.Kubectl("annotate", "poddisruptionbudget/moldau", "moldau/allow-downtime-")
+	r.Kubectl("rollout", "restart", "statefulset/moldau")
 	r.Kubectl("delete", "pod/moldau-0")
 	r.awaitRollout()
+
+	t.Log("stop all nodes")
+	r.Kubectl("scale", "statefulset/moldau", "--replicas=0")
+	r.Await("pods", "{.items[*].metadata.name}", "")
+}
+
+// expectUntouched checks that pods have neither restarted nor begun to terminate. before is a result of pods.
+func (r *chartRelease) expectUntouched(before string, names ...string) {
+	r.t.Helper()
+	for _, name := range names {
+		if r.Get("pod/"+name, "{.metadata.deletionTimestamp}") != "" {
+			r.t.Fatalf("the rollout stops %s as a second node", name)
+		}
+	}
+	if now := r.pods(names...); now != before {
+		r.t.Fatalf("the rollout has stopped a second node: got %s, want %s", now, before)
+	}
 }
 
 // hasAddress returns an error unless a pod has an IP address.

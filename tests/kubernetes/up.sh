@@ -142,7 +142,7 @@ start() {
 	retry kubectl get --raw /readyz
 	# A long grace period keeps the node ready on an overloaded host.
 	daemon kube-controller-manager --kubeconfig kubeconfig --secure-port 0 --leader-elect=false --service-account-private-key-file accounts.key \
-		--root-ca-file certs/apiserver.crt --node-monitor-grace-period 1h
+		--root-ca-file certs/apiserver.crt --node-monitor-grace-period 1h --use-service-account-credentials
 	daemon kube-scheduler --kubeconfig kubeconfig --secure-port 0 --leader-elect=false
 	retry ctr --namespace k8s.io images import pause.tar
 	daemon kubelet --config kubelet.yaml --kubeconfig kubeconfig --cert-dir kubelet-certs --node-ip $address --housekeeping-interval 1m \

@@ -4,5 +4,5 @@ description: A Kafka-compatible cluster with Schema Registry, Connect, SQL, a RE
 type: application
 version: 0.6.0
 appVersion: "0.6.0"
-kubeVersion: ">=1.27.0-0"
+kubeVersion: ">=1.30.0-0"
 keywords: [kafka, streaming]

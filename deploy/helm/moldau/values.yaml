@@ -54,6 +54,8 @@ spread:
 podDisruptionBudget:
   # Allows the eviction of one node, and of one pod of each service, at a time.
   enabled: true
+  # Applies the nodes' budget to rollouts too. That needs permission to create a ValidatingAdmissionPolicy and its binding.
+  rollouts: true
 
 # In networkPolicy, tls and auth, enabled is true, false or auto. auto means true, but Helm stops if an existing cluster
 # does not have that protection yet. Argo CD and helm template cannot see the cluster, so they need true or false.

@@ -37,6 +37,8 @@ metadata:
     moldau/protocol: {{ include "moldau.protocol" . }}
     moldau/size: {{ quote $v.persistence.size }}
     moldau/finalize-level: {{ $v.finalizeLevel | int | quote }}
+    # A change makes the controller repeat a rejected deletion at once.
+    moldau/allow-downtime: {{ quote $v.allowDowntime }}
 spec:
   replicas: {{ $v.replicas }}
   serviceName: {{ $name }}-nodes
@@ -119,7 +121,7 @@ spec:
           # The HTTP listener opens before log recovery starts, so no startup probe is necessary.
           livenessProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           # A node is not ready while it catches up, so rolling updates and evictions wait. Lag leaves at least one node ready.
-          # A restarted node also waits while another node is down, because a rolling update ignores the lower ordinals.
+          # A restarted node also waits while another node is down, because Kubernetes notices a dead host later.
           # The delay replaces minReadySeconds, which evictions and the rollouts of older Kubernetes versions ignore.
           readinessProbe: {httpGet: {path: "/readyz?synced&rollout&delay=5s", port: metrics}, periodSeconds: 2, timeoutSeconds: 3}
           resources: {{ toJson $v.resources }}
@@ -172,6 +174,9 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   {{- include "moldau.metadata" (list . "") | nindent 2 }}
+  {{- if or $v.allowDowntime (not (dig "rollouts" true $v.podDisruptionBudget)) }}
+  annotations: {moldau/allow-downtime: "true"}
+  {{- end }}
 spec:
   maxUnavailable: 1
   selector:
