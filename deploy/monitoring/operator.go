@@ -25,6 +25,14 @@ func operatorAlerts() []alert {
 			meaning: "An instance of the Kubernetes operator has restarted at least three times in 15 minutes." + source,
 			action:  "`kubectl logs --previous` shows why it exits. An operator exits if it cannot renew its Lease.",
 		},
+		{
+			name: "MoldauManagedTopicDeleted", expr: `max(moldau_operator_deleted_topics` + target + `) > 0`,
+			wait: "2m", severity: "critical", summary: "Topics that the operator manages were deleted",
+			meaning: "Someone has deleted the topic of a KafkaTopic resource, with its records. " +
+				"The operator does not create it again." + source,
+			action: "`kubectl get kafkatopics --all-namespaces` shows the resources that are not ready. " +
+				"Restore the topic if you need its records, and set the annotation that `kubectl describe` names.",
+		},
 	}
 }
 

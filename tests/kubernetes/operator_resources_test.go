@@ -50,6 +50,7 @@ func operatorManagesTopics(t *testing.T, o operated) {
 
 	o.awaitSend(o.login("admin"), "orders", nil)
 	operatorRenamesTopicResource(t, o)
+	operatorReportsDeletedTopic(t, o)
 	o.annotate("kafkatopic/scratch", "deletion-policy", "Delete")
 	o.awaitReason("kafkatopic/scratch", "Ready", "")
 	o.Await("kafkatopic/scratch", "{.metadata.finalizers[0]}", operatorGroup+"/cleanup")
@@ -62,6 +63,26 @@ func operatorManagesTopics(t *testing.T, o operated) {
 		}
 		return err
 	})
+}
+
+// operatorReportsDeletedTopic deletes a managed topic with a Kafka client.
+func operatorReportsDeletedTopic(t *testing.T, o operated) {
+	const object = "kafkatopic/scratch"
+	o.awaitReason(object, "Ready", "")
+	id := o.Get(object, "{.status.topicID}")
+	_, err := kadm.NewClient(o.client(o.login("admin"))).DeleteTopic(t.Context(), "scratch")
+	must(t, err)
+	o.annotate(object, "deleted-topic", "another") // begins a pass
+	o.awaitReason(object, "TopicDeleted", "does not create it again")
+	system := &Namespace{Cluster: o.Cluster, Name: operatorNamespace, t: t}
+	leader, _, _ := strings.Cut(system.Get("lease/moldau-operator", "{.spec.holderIdentity}"), "_")
+	metrics := system.Get("pod/"+leader, "http://{.status.podIP}:8080/metrics")
+	chartRequest(t, o.HTTP(nil), "GET", metrics, "", "moldau_operator_deleted_topics 1")
+	o.annotate(object, "deleted-topic", id)
+	o.awaitReason(object, "Ready", "")
+	if now := o.Get(object, "{.status.topicID}"); now == id {
+		t.Errorf("the resource still has the ID %q of the deleted topic", now)
+	}
 }
 
 // operatorRenamesTopicResource deletes a resource whose policy is Delete, while another resource names its topic.

@@ -50,11 +50,15 @@ tests:
       - {series: 'up{job="moldau-operator",instance="a"}', values: 1x4 0x20}
       - {series: 'up{job="moldau-operator",instance="b"}', values: 1x10 stale}
       - {series: 'process_start_time_seconds{job="moldau-operator",instance="a"}', values: 0x15 1 2 3x10}
+      - {series: 'moldau_operator_deleted_topics{job="moldau-operator",instance="a"}', values: 0x15 1x10}
     promql_expr_test:
       - {eval_time: 10m, expr: ALERTS}
       - eval_time: 20m
         expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{labels: '{alertname="MoldauOperatorDown"}', value: 1}, {labels: '{alertname="MoldauOperatorRestarting"}', value: 1}]
+        exp_samples:
+          - {labels: '{alertname="MoldauOperatorDown"}', value: 1}
+          - {labels: '{alertname="MoldauOperatorRestarting"}', value: 1}
+          - {labels: '{alertname="MoldauManagedTopicDeleted"}', value: 1}
 `
 	promtool, dir := peer.Program(t, "promtool"), t.TempDir()
 	objects, err := os.ReadFile("../../deploy/operator/install/monitoring.yaml")

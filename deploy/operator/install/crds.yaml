@@ -1408,6 +1408,10 @@ spec:
               cluster:
                 description: cluster is the KafkaCluster that has the object.
                 type: string
+              clusterID:
+                description: clusterID is the ID that the cluster had at the last
+                  pass.
+                type: string
               conditions:
                 items:
                   properties:
@@ -1449,6 +1453,9 @@ spec:
               secretVersions:
                 description: secretVersions identifies the versions of the Secrets
                   whose values the cluster has.
+                type: string
+              topicID:
+                description: topicID is the ID of the topic that a KafkaTopic manages.
                 type: string
             type: object
         type: object
@@ -1621,6 +1628,10 @@ spec:
               cluster:
                 description: cluster is the KafkaCluster that has the object.
                 type: string
+              clusterID:
+                description: clusterID is the ID that the cluster had at the last
+                  pass.
+                type: string
               conditions:
                 items:
                   properties:
@@ -1662,6 +1673,9 @@ spec:
               secretVersions:
                 description: secretVersions identifies the versions of the Secrets
                   whose values the cluster has.
+                type: string
+              topicID:
+                description: topicID is the ID of the topic that a KafkaTopic manages.
                 type: string
             type: object
         type: object
@@ -1766,6 +1780,10 @@ spec:
               cluster:
                 description: cluster is the KafkaCluster that has the object.
                 type: string
+              clusterID:
+                description: clusterID is the ID that the cluster had at the last
+                  pass.
+                type: string
               conditions:
                 items:
                   properties:
@@ -1807,6 +1825,9 @@ spec:
               secretVersions:
                 description: secretVersions identifies the versions of the Secrets
                   whose values the cluster has.
+                type: string
+              topicID:
+                description: topicID is the ID of the topic that a KafkaTopic manages.
                 type: string
             type: object
         type: object

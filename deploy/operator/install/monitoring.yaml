@@ -35,3 +35,11 @@ spec:
           annotations:
             summary: "The operator {{ $labels.instance }} keeps restarting"
             description: "An instance of the Kubernetes operator has restarted at least three times in 15 minutes. This rule is in deploy/operator/install/monitoring.yaml. `kubectl logs --previous` shows why it exits. An operator exits if it cannot renew its Lease."
+        - alert: MoldauManagedTopicDeleted
+          expr: max(moldau_operator_deleted_topics{job="moldau-operator"}) > 0
+          for: 2m
+          labels:
+            severity: critical
+          annotations:
+            summary: "Topics that the operator manages were deleted"
+            description: "Someone has deleted the topic of a KafkaTopic resource, with its records. The operator does not create it again. This rule is in deploy/operator/install/monitoring.yaml. `kubectl get kafkatopics --all-namespaces` shows the resources that are not ready. Restore the topic if you need its records, and set the annotation that `kubectl describe` names."

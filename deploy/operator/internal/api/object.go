@@ -28,6 +28,8 @@ const (
 	AnnotationPause = resource.Group + "/pause-reconciliation"
 	// AnnotationDeletionPolicy set to Delete makes the deletion of a KafkaTopic delete its topic.
 	AnnotationDeletionPolicy = resource.Group + "/deletion-policy"
+	// AnnotationDeletedTopic lets a KafkaTopic continue after the deletion of the topic with the given ID.
+	AnnotationDeletedTopic = resource.Group + "/deleted-topic"
 	// Each change of one of these annotations of a cluster is a request.
 	AnnotationRestart         = resource.Group + "/restart"
 	AnnotationRenew           = resource.Group + "/renew-certificate"
@@ -75,6 +77,10 @@ type ManagedStatus struct {
 	Cluster string `json:"cluster,omitempty"`
 	// Name is the name of the topic, user or connector in the cluster.
 	Name string `json:"name,omitempty"`
+	// ClusterID is the ID that the cluster had at the last pass.
+	ClusterID string `json:"clusterID,omitempty"`
+	// TopicID is the ID of the topic that a KafkaTopic manages.
+	TopicID string `json:"topicID,omitempty"`
 	// Secret is the Secret with the generated password or certificate of a user.
 	Secret string `json:"secret,omitempty"`
 	// SecretVersions identifies the versions of the Secrets whose values the cluster has.

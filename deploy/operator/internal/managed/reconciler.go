@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
+	"sigs.k8s.io/controller-runtime/pkg/metrics"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -54,6 +55,7 @@ type reconciler[S any, P specOf[S]] struct{ *shared }
 // Register adds the controllers for topics, users and connectors to a manager. kube must not use a cache.
 func Register(ctx context.Context, m manager.Manager, kube client.Client, domain string) error {
 	s := &shared{kube: kube, cache: m.GetCache(), events: m.GetEventRecorder("moldau-operator"), domain: domain}
+	metrics.Registry.MustRegister(deletedTopics(ctx, s.cache))
 	return errors.Join(register[resource.TopicSpec](ctx, m, s), register[resource.UserSpec](ctx, m, s), register[resource.ConnectorSpec](ctx, m, s))
 }
 

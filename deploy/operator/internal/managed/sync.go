@@ -67,11 +67,17 @@ func (i *item) check(rival string) error {
 
 // sync makes the cluster match a resource.
 func (s *shared) sync(ctx context.Context, i *item, rival string) error {
+	if i.Unmanaged() { // the user may replace the topic meanwhile, as a restore does
+		i.status.TopicID = ""
+	}
 	if err := errors.Join(i.check(rival), resource.Validate([]resource.Resource{i.Resource})); err != nil {
 		return err
 	}
 	target, err := s.target(ctx, i, i.cluster)
 	if err != nil {
+		return err
+	}
+	if err := i.followTopic(ctx, target.Admin); err != nil {
 		return err
 	}
 	if spec, ok := i.Spec.(*resource.UserSpec); ok {
@@ -100,7 +106,7 @@ func (s *shared) sync(ctx context.Context, i *item, rival string) error {
 	if i.status.SecretVersions = secrets.versions; i.Spec.Kind() == resource.KindConnector {
 		return checkConnector(ctx, target.Connect, i.Target())
 	}
-	return nil
+	return i.followTopic(ctx, target.Admin)
 }
 
 // cleanUp deletes the object of a deleted resource, if the resource asks for that.
@@ -166,6 +172,9 @@ func (s *shared) target(ctx context.Context, i *item, name string) (*declare.Tar
 		return nil, err
 	case cluster.Status.ClusterID == "":
 		return nil, fmt.Errorf("waiting for the KafkaCluster %s to start", name)
+	}
+	if i.status.ClusterID != cluster.Status.ClusterID { // a new cluster has lost no topic
+		i.status.ClusterID, i.status.TopicID = cluster.Status.ClusterID, ""
 	}
 	login, err := access.Load(ctx, s.kube, names)
 	if err != nil {
