@@ -88,8 +88,9 @@ func (s *Standalone) run(ctx context.Context, h *service.Host) error {
 	}, worker.Edges{
 		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: h.Logger,
 		Memory: h.Memory, Decompressor: h.Decompressor,
-		HTTP:    httpclient.WithoutProxy(h.HTTP()), // converters call the registry directly, like the other services
-		Secrets: distributed.Secrets(h, false),     // only the user of the command configures its connectors
+		// Converters call the registry directly, like the other services.
+		HTTP: httpclient.WithoutProxy(h.AnonymousHTTP()), CertifiedHTTP: httpclient.WithoutProxy(h.HTTP()),
+		Secrets: distributed.Secrets(h, false), // only the user of the command configures its connectors
 		Offsets: offsets, OffsetLog: offsetLog, Topic: func(worker.TaskID, string) {},
 		Report: func(id worker.TaskID, state worker.State, trace string) {
 			down.report(id, state, trace)

@@ -24,6 +24,19 @@ func Inherit(worker, changes map[string]string) map[string]string {
 	return values
 }
 
+// UsesWorkersRegistries reports whether the worker's properties name each registry of a converter.
+func UsesWorkersRegistries(worker, values map[string]string) bool {
+	named := map[string]bool{"": true}
+	for _, name := range sdk.SortedKeys(worker) {
+		if isRegistryURL(name) {
+			named[strings.TrimSpace(worker[name])] = true
+		}
+	}
+	return !slices.ContainsFunc(sdk.SortedKeys(values), func(name string) bool {
+		return isRegistryURL(name) && !named[strings.TrimSpace(values[name])]
+	})
+}
+
 func isRegistryURL(name string) bool { return strings.HasSuffix(name, "schema.registry.url") }
 
 func isCredential(name, value string) bool {

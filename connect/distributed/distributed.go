@@ -202,7 +202,8 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 		ConfigTopic: configLog.Topic,
 	}, worker.Edges{
 		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger,
-		HTTP:    httpclient.WithoutProxy(h.HTTP()), // converters call the registry directly, like the other services
+		// Converters call the registry directly, like the other services.
+		HTTP: httpclient.WithoutProxy(h.AnonymousHTTP()), CertifiedHTTP: httpclient.WithoutProxy(h.HTTP()),
 		Secrets: Secrets(h, h.Shared()), UsedTopics: state.Topics,
 		Offsets: offsets, OffsetLog: offsetLog, Report: herd.Report, Topic: herd.Topic, Moved: recordCounter(h),
 		Configs: state.Configs, Memory: h.Memory, Decompressor: h.Decompressor, Registry: registry,

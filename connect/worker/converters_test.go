@@ -2,6 +2,7 @@ package worker
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 )
@@ -30,6 +31,29 @@ func TestCredentialsStayWithTheWorkersRegistry(t *testing.T) {
 		_, values := p.converterConfig("value.converter")
 		if got := strings.Count(fmt.Sprint(values), "secret"); got != want || values[name] != value {
 			t.Errorf("%s: %d secrets instead of %d in %v", property, got, want, values)
+		}
+	}
+}
+
+func TestCertificateStaysWithTheWorkersRegistry(t *testing.T) {
+	edges := &Edges{HTTP: &http.Client{}, CertifiedHTTP: &http.Client{}}
+	defaults := map[string]string{"value.converter": "avro", "value.converter.schema.registry.url": "https://own"}
+	for properties, want := range map[string]bool{
+		".auto.register.schemas=false":                         true,
+		"=protobuf .schema.registry.url=https://own":           true,
+		".schema.registry.url=https://other":                   false,
+		".schema.registry.url=https://own/subjects/x?":         false,
+		"=avro .schema.registry.url=https://other,https://own": false,
+		"=cloudevents .avro.schema.registry.url=https://other": false,
+	} {
+		p := &Plan{defaults: defaults, raw: map[string]string{}}
+		for property := range strings.FieldsSeq(properties) {
+			name, value, _ := strings.Cut(property, "=")
+			p.raw["value.converter"+name] = value
+		}
+		_, values := p.converterConfig("value.converter")
+		if got := p.registryClient(values, edges) == edges.CertifiedHTTP; got != want {
+			t.Errorf("%s: the certificate is presented: %t", properties, got)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -297,8 +298,9 @@ func (p *Plan) converterProblems() (wrong []sdk.Problem) {
 	return wrong
 }
 
-func (p *Plan) converter(which string, o convert.Options) (convert.Converter, error) {
+func (p *Plan) converter(which string, edges *Edges) (convert.Converter, error) {
 	class, values := p.converterConfig(which)
+	o := convert.Options{HTTP: p.registryClient(values, edges), Registry: edges.Registry}
 	o.Key = which == "key.converter"
 	o.Header = which == "header.converter"
 	c, err := convert.New(class, values, o)
@@ -306,6 +308,15 @@ func (p *Plan) converter(which string, o convert.Options) (convert.Converter, er
 		return nil, fmt.Errorf("%s: %w", which, err)
 	}
 	return c, nil
+}
+
+// registryClient returns the client for a converter's registry. A connector's author could act as the worker at any
+// URL that received the worker's certificate, so only the registries in the worker's properties do.
+func (p *Plan) registryClient(values map[string]string, edges *Edges) *http.Client {
+	if edges.CertifiedHTTP != nil && convert.UsesWorkersRegistries(p.defaults, values) {
+		return edges.CertifiedHTTP
+	}
+	return edges.HTTP
 }
 
 // Divide generates the task configurations of a connector. Its errors never contain secrets.

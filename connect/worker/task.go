@@ -45,14 +45,13 @@ func (r *run) newTask(plan *Plan) (t *task, err error) {
 	t.observer = &observer{task: t, gauges: map[sdk.Gauge]float64{}, problems: map[string]string{}}
 	t.chain, _ = transform.Compile(plan.raw) // already validated with the plan
 	t.registeredKeys = slices.Contains([]string{"avro", "jsonschema", "protobuf"}, plan.keyConverter())
-	o := convert.Options{HTTP: r.HTTP, Registry: r.Registry}
-	if t.key, err = plan.converter("key.converter", o); err != nil {
+	if t.key, err = plan.converter("key.converter", &r.Edges); err != nil {
 		return nil, err
 	}
-	if t.value, err = plan.converter("value.converter", o); err != nil {
+	if t.value, err = plan.converter("value.converter", &r.Edges); err != nil {
 		return nil, err
 	}
-	if t.header, err = plan.converter("header.converter", o); err != nil {
+	if t.header, err = plan.converter("header.converter", &r.Edges); err != nil {
 		return nil, err
 	}
 	t.given = &sdk.Task{

@@ -143,7 +143,7 @@ func (w *Worker) loginProblems(ctx context.Context, plan *Plan) (wrong []sdk.Pro
 		if err != nil {
 			continue // the plan has reported it
 		}
-		for _, problem := range kind.LoginProblems(ctx, values, w.HTTP) {
+		for _, problem := range kind.LoginProblems(ctx, values, plan.registryClient(values, &w.Edges)) {
 			if w.Registry != nil {
 				problem.Text += ", or remove " + which + ".schema.registry.url to use this cluster's registry"
 			}

@@ -59,6 +59,8 @@ type Edges struct {
 	Logger      *slog.Logger
 	Secrets     *Secrets
 	Offsets     *Offsets
+	// CertifiedHTTP presents the worker's certificate, unlike HTTP. It may be nil.
+	CertifiedHTTP *http.Client
 	// Registry serves the converters that name no registry. It may be nil.
 	Registry *http.Client
 	// Memory and Decompressor limit the records that a task fetches without its consumer.

@@ -35,10 +35,21 @@ func (h *Host) Peers() *http.Client {
 // service's truststore and the system's certificate authorities. It has no timeout, so each request
 // needs a context that limits it. It uses the proxy variables from Edges.Getenv. After a redirect to
 // another server, it sends neither credentials nor a body.
-func (h *Host) HTTP() *http.Client {
+func (h *Host) HTTP() *http.Client { return h.httpWith(h.tlsFor(true)) }
+
+// AnonymousHTTP is like HTTP, but presents no certificate. It is for addresses that the service's callers choose.
+func (h *Host) AnonymousHTTP() *http.Client {
+	return h.httpWith(func(host string) *tls.Config {
+		config := h.tlsFor(true)(host)
+		config.Certificates, config.GetClientCertificate = nil, nil
+		return config
+	})
+}
+
+func (h *Host) httpWith(tlsFor func(host string) *tls.Config) *http.Client {
 	return httpclient.New(httpclient.Options{
 		Dial: h.Dial, Direct: h.edges.Getenv == nil, Getenv: h.edges.Getenv,
-		Base: http2Base(), TLSFor: h.tlsFor(true), Redirects: httpclient.FollowReads,
+		Base: http2Base(), TLSFor: tlsFor, Redirects: httpclient.FollowReads,
 	})
 }
 

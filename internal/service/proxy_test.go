@@ -61,6 +61,9 @@ func TestProxy(t *testing.T) {
 		"proxy.test:443": startTLS(t, proxy, &tls.Config{Certificates: []tls.Certificate{s.issue("b", "proxy.test")}}),
 	}
 	check := func(h *service.Host) {
+		if _, err := httpclient.WithoutProxy(h.AnonymousHTTP()).Get("https://provider.test"); err == nil {
+			t.Error("the anonymous client has presented a certificate")
+		}
 		for i, c := range []struct {
 			client  *http.Client
 			host    string
