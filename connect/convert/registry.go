@@ -199,7 +199,7 @@ func (r *registryConverter) target(ctx context.Context, topic string, s *sdk.Sch
 				return nil, err
 			}
 			if t.codec, err = r.registry.Codec(ctx, t.id); err != nil {
-				return nil, err
+				return nil, r.nameSubject(ctx, subject, err)
 			}
 		}
 		if len(r.texts) >= schemasMax {
@@ -215,6 +215,16 @@ func (r *registryConverter) target(ctx context.Context, topic string, s *sdk.Sch
 	}
 	r.known[use], r.registered[subject] = t, t.codec
 	return t, nil
+}
+
+// nameSubject replaces the denial of a schema ID with that of its subject. The former hides the names of the
+// subjects, so it advises access to all of them.
+func (r *registryConverter) nameSubject(ctx context.Context, subject string, err error) error {
+	if denial, ok := errors.AsType[*serde.Error](err); !ok || denial.Status != http.StatusForbidden {
+		return err
+	}
+	_, named := r.registry.Version(ctx, subject, -1)
+	return cmp.Or(named, err)
 }
 
 // latest returns the version of a subject from which a Protobuf schema takes its field numbers, or
