@@ -69,10 +69,14 @@ type table struct {
 func (t table) entry(row []string, line int) (e Entry, err error) {
 	for i, text := range row {
 		unnamed := i >= len(t.head) || (t.head[i] == "" && (t.whole || i > t.columns["value"]))
-		if text != "" && unnamed {
-			const format = "line %d has a cell in column %d, which has no name: quote text that contains %q"
-			return e, fmt.Errorf(format, line, i+1, t.separator[0])
+		if text == "" || !unnamed {
+			continue
 		}
+		if i < len(t.head) && strings.Join(t.head[i:], "") != "" { // a stray separator only overflows the last name
+			return e, fmt.Errorf("column %d has no name: name it in the header row, or remove it", i+1)
+		}
+		const format = "line %d has a cell in column %d, which has no name: quote text that contains %q"
+		return e, fmt.Errorf(format, line, i+1, t.separator[0])
 	}
 	if t.whole {
 		return Entry{Record: &kgo.Record{Value: objectOf(t.head, row)}, Line: line}, nil

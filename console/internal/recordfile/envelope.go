@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -33,23 +34,22 @@ func parseLine(text []byte) (*Line, error) {
 		"masked": &l.Masked, "transaction": &l.Transaction,
 	}
 	seen := map[string]bool{}
-	for name, raw := range members(text) {
-		name = strings.ToLower(name)
-		if into[name] == nil {
-			return nil, nil
-		}
-		if strings.HasPrefix(name, "header") && len(raw) > headersBytesMax {
+	var foreign *string // the first member that a record cannot have
+	for spelled, raw := range members(text) {
+		name := strings.ToLower(spelled)
+		if into[name] != nil && strings.HasPrefix(name, "header") && len(raw) > headersBytesMax {
 			return nil, errLongHeaders
 		}
-		if json.Unmarshal(raw, into[name]) != nil {
-			return nil, nil
+		if into[name] != nil && json.Unmarshal(raw, into[name]) == nil {
+			seen[name] = true
+		} else if foreign == nil {
+			foreign = new(spelled)
 		}
-		seen[name] = true
 	}
 	if seen["transaction"] && l.Transaction != records.Aborted && l.Transaction != records.Open {
-		return nil, nil // a field of the application
+		foreign = new("transaction")
 	}
-	isRecord, err := describesRecord(seen)
+	isRecord, err := describesRecord(seen, foreign)
 	if !isRecord {
 		return nil, err
 	}
@@ -61,8 +61,9 @@ func parseLine(text []byte) (*Line, error) {
 	return &l, nil
 }
 
-// describesRecord reports whether an object with the given members of Line is a record.
-func describesRecord(members map[string]bool) (bool, error) {
+// describesRecord reports whether an object with the given members of Line is a record. foreign is the name of
+// another member of the object, or nil.
+func describesRecord(members map[string]bool, foreign *string) (bool, error) {
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return members[name] })
 	}
@@ -70,6 +71,11 @@ func describesRecord(members map[string]bool) (bool, error) {
 	isEnvelope := has("key", "keybase64", "valuebase64", "headers")
 	isExported := has("partition", "offset", "keybase64", "valuebase64", "headerforms")
 	switch {
+	case foreign != nil && hasValue && isEnvelope:
+		const format = "the object can be a message or data, because it has the member %.40q: remove that member"
+		return false, fmt.Errorf(format+orWhole, *foreign)
+	case foreign != nil:
+		return false, nil
 	case !hasValue && has("key", "keybase64") && !has("partition", "offset", "timestamp"):
 		return false, errNoValue
 	case !hasValue:

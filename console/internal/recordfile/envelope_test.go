@@ -21,6 +21,11 @@ func TestRecordOrData(t *testing.T) {
 		{`{"value":1,"headers":[["a","b","c"]]}`, "error: line 1: the headers must"},
 		{`{"value":1,"headers":["a","b"]}`, "error: line 1: the headers must"},
 		{`{"timestamp":5,"key":"a","value":1}`, "error: line 1: the object can be"},
+		{`{"key":"a","value":1,"Topic":"t"}`, `error: line 1: the object can be a message or data, because it has the member "Topic"`},
+		{`{"":0,"value":1,"headers":{}}`, "error: line 1: the object can be"},
+		{`{"key":"a","value":1,"timestamp":"today"}`, "error: line 1: the object can be"},
+		{`{"key":"a","value":1,"transaction":"t7"}`, "error: line 1: the object can be"},
+		{`{"key":"a","title":"b"}{"value":1,"unit":"m"}`, `null<{"key":"a","title":"b"}> null<{"value":1,"unit":"m"}>`},
 		{`{"key":"a"}`, "error: line 1: the object has a key but no value"},
 		{"# orders\n```json\n{\"id\":1}\r\n // two\r\n{\"id\":2}\n```", `null<{"id":1}> null<{"id":2}>`},
 		{"```\n[{\"id\":1}]\n```\n", `null<{"id":1}>`},
@@ -71,5 +76,16 @@ func TestMaskedTextIsValidUTF8(t *testing.T) {
 	_, table := written(t, list, records.Masks{{"value", "email"}})
 	if bytes.Contains([]byte(table), []byte{0xe9}) || !strings.HasSuffix(table, "masked,,\r\n") {
 		t.Errorf("got %q", table)
+	}
+}
+
+func TestColumnWithoutName(t *testing.T) {
+	for file, want := range map[string]string{
+		",id,item\n0,7,tea\n":      "column 1 has no name: name it in the header row, or remove it",
+		"id,item,\n7,tea, green\n": "which has no name: quote text",
+	} {
+		if got := read(file, true); !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", file, got, want)
+		}
 	}
 }
