@@ -77,3 +77,25 @@ func TestServiceFailsOver(t *testing.T) {
 		t.Errorf("after the instance has stopped: got %q, want %q", got, remaining)
 	}
 }
+
+func TestUnansweredWriteMayHaveTakenEffect(t *testing.T) {
+	closing := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer closing.Close()
+	dead := httptest.NewServer(nil)
+	dead.Close()
+	for _, c := range []struct{ method, address, want string }{
+		{http.MethodPost, closing.URL, "may have taken effect"},
+		{http.MethodGet, closing.URL, "cannot reach"},
+		{http.MethodPost, dead.URL, "cannot reach"},
+	} {
+		a := New(nil, io.Discard, io.Discard, func(string) string { return "" })
+		at, client, err := RegistryFlag().Client(a, c.address, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = client.Do(&http.Request{Method: c.method, URL: at, Header: http.Header{}})
+		if got := Unreachable("the registry", at, err); !strings.Contains(got.Error(), c.want) {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}

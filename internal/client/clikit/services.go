@@ -6,10 +6,13 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -204,12 +207,24 @@ func (t *serviceTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (t *serviceTransport) send(r *http.Request, header string) (*http.Response, error) {
+	var sent atomic.Bool
+	r = r.Clone(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }}))
 	if header != "" {
-		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", header)
 	}
-	return t.next.RoundTrip(r)
+	resp, err := t.next.RoundTrip(r)
+	failed, isNetwork := errors.AsType[*net.OpError](err)
+	unsent := !sent.Load() || isNetwork && failed.Op == "dial" // the trace also sees the probes of other instances
+	if err != nil && !unsent && r.Method != http.MethodGet {
+		return nil, unansweredError{err}
+	}
+	return resp, err
 }
+
+// unansweredError is the failure of a write that the service may have received.
+type unansweredError struct{ error }
+
+func (e unansweredError) Unwrap() error { return e.error }
 
 // AuthenticationError reports that a service responded with status 401.
 type AuthenticationError struct{ cause error }
@@ -220,6 +235,11 @@ func (e *AuthenticationError) Error() string { return "Unauthorized: " + e.cause
 func Unreachable(service string, at *url.URL, err error) error {
 	if rejected := (*AuthenticationError)(nil); errors.As(err, &rejected) {
 		return fmt.Errorf("%s at %s: %w", service, at, rejected)
+	}
+	if lost, ok := errors.AsType[unansweredError](err); ok {
+		const format = "%s at %s did not respond to the request (%w), which may have taken effect: " +
+			"check the result before you repeat the command"
+		return fmt.Errorf(format, service, at, admin.Cause(lost.error))
 	}
 	return fmt.Errorf("cannot reach %s at %s: %w", service, at, admin.Cause(err))
 }
