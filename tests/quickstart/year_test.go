@@ -38,6 +38,8 @@ func TestYearOfGeneratedCluster(t *testing.T) {
 		p.buildPackage(root)
 		p.expect("cp "+p.program+" /usr/bin/moldau", true, "")
 		p.follow(restartPage, "A generated cluster")
+		const held = "ssh kafka1 'touch /run/moldau-hold-restart && dpkg -i moldau.deb && rm /run/moldau-hold-restart'"
+		p.expect("ssh kafka1 test ! -e /run/moldau-hold-restart && "+held, true, "does not restart the node")
 		p.checkUpgrade(first)
 		p.await("moldau cluster finalize", "level 5")
 		p.checkWork(first, "upgraded")
@@ -82,6 +84,7 @@ func TestYearOfGeneratedCluster(t *testing.T) {
 }
 
 // buildPackage writes moldau.deb with the current binary, and the script with which the real package restarts a node.
+// On node 3, it always restarts the node, as the package of 0.5.0 does.
 func (p *production) buildPackage(root string) {
 	dir := p.t.TempDir()
 	writeFile(p.t, filepath.Join(dir, "DEBIAN", "control"),
@@ -89,7 +92,8 @@ func (p *production) buildPackage(root string) {
 	p.must(os.Chmod(dir, 0o755))
 	p.expect(strings.NewReplacer("DIR", dir, "ROOT", root, "PROGRAM", p.program).Replace(
 		"install -D PROGRAM DIR/usr/bin/moldau && install ROOT/tools/dist/files/postinstall.sh DIR/DEBIAN/postinst && "+
-			"dpkg-deb -Znone --build DIR moldau.deb"), true, "")
+			"echo '! grep -qx node.id=3 /etc/moldau/server.properties || systemctl try-restart --no-block moldau' "+
+			">>DIR/DEBIAN/postinst && dpkg-deb -Znone --build DIR moldau.deb"), true, "")
 }
 
 // checkUpgrade checks that each node has restarted once, and that the files are those of a new directory.

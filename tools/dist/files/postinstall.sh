@@ -9,7 +9,11 @@ for dir in /var/lib/moldau /var/log/moldau; do
 done
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	systemctl try-restart --no-block moldau.service # after an upgrade; the node may have to wait for other nodes
+	if [ -e /run/moldau-hold-restart ]; then # restart.sh first checks that the node is safe to stop
+		echo "moldau: the package does not restart the node, because /run/moldau-hold-restart exists"
+	else
+		systemctl try-restart --no-block moldau.service # after an upgrade; the node may have to wait for other nodes
+	fi
 fi
 if ! [ -d /run/systemd/system ] || ! systemctl is-enabled --quiet moldau.service; then
 	echo "moldau: the configuration is in /etc/moldau/server.properties; start the node with: systemctl enable --now moldau"

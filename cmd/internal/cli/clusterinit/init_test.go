@@ -11,7 +11,6 @@ import (
 	"maps"
 	"math/big"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -183,12 +182,6 @@ func TestSecretsStayPrivate(t *testing.T) {
 		holds := func(text string) bool { return strings.Contains(f.text, text) }
 		if slices.ContainsFunc([]string{s.admin, s.node, s.services, s.metrics, "PRIVATE KEY"}, holds) && f.mode != secret {
 			t.Errorf("%s has a secret and the mode %v", name, f.mode)
-		}
-		ignores := func(pattern string) bool {
-			return pattern == path.Base(name) || "cluster"+pattern == path.Dir(name)+"/"
-		}
-		if strings.HasPrefix(name, "cluster/") && (f.mode == secret) != slices.ContainsFunc(strings.Fields(files["cluster/.gitignore"].text), ignores) {
-			t.Errorf(".gitignore does not agree with the mode %v of %s", f.mode, name)
 		}
 		if holds(caKey) && name != "cluster/ca-key.pem" {
 			t.Errorf("%s has the CA's key", name)

@@ -131,6 +131,9 @@ func (p *plan) planChange(o *options) (err error) {
 	if err != nil {
 		return err
 	}
+	if text, _, _ := p.dir.read(".gitignore"); text == releasedGitIgnore { // any other file is the user's
+		p.writes[".gitignore"] = file{gitIgnoreFile, public}
+	}
 	var uncertified []host
 	for _, h := range p.Hosts {
 		_, exists, err := p.dir.read(hostPath(h, keystoreFile))

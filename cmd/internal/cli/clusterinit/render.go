@@ -358,7 +358,8 @@ func (r renderer) serviceProperties(h host, service string) string {
 	return t.String()
 }
 
-const gitIgnoreFile = `# The secrets of the cluster, and the data of a trial.
+// releasedGitIgnore is the file of version 0.5.0.
+const releasedGitIgnore = `# The secrets of the cluster, and the data of a trial.
 ca-key.pem
 secrets.properties
 metrics-token
@@ -368,6 +369,23 @@ environment
 /hosts/*/audit.jsonl*
 /hosts/*/data/
 /hosts/*/sql/
+`
+
+const gitIgnoreFile = releasedGitIgnore + `
+# A file that you add to a host's directory may have secrets too. If it has none, list it below.
+/hosts/*/*
+!/hosts/*/balancer.properties
+!/hosts/*/ca.pem
+!/hosts/*/connect.properties
+!/hosts/*/console.properties
+!/hosts/*/identity
+!/hosts/*/install.sh
+!/hosts/*/logrotate.conf
+!/hosts/*/moldau.service
+!/hosts/*/registry.properties
+!/hosts/*/rest.properties
+!/hosts/*/server.properties
+!/hosts/*/sql.properties
 `
 
 const environmentFile = `# The environment variables of the node and its services, as NAME=value.
