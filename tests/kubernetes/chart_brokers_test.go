@@ -50,7 +50,7 @@ func (r *chartRelease) checkLag(client []kgo.Opt) {
 	r.rejects("podAnnotations.restart=now", chartNotReady)
 	others := r.pods("moldau-0", "moldau-2")
 	r.Kubectl("rollout", "restart", "statefulset/moldau")
-	r.Await("statefulset/moldau", "{.status.observedGeneration}", r.Get("statefulset/moldau", "{.metadata.generation}"))
+	r.awaitFirstDeletion()
 	r.expectUntouched(others, "moldau-0", "moldau-2")
 	r.Kubectl("rollout", "undo", "statefulset/moldau")
 

@@ -55,15 +55,15 @@ func TestChartRolloutWaitsForFailedNode(t *testing.T) {
 		func() { r.Helm("rollback", "moldau", "1") },
 	} {
 		start()
-		// The controller reports a generation after it has tried to delete the first pod.
-		r.Await("statefulset/moldau", "{.status.observedGeneration}", r.Get("statefulset/moldau", "{.metadata.generation}"))
+		r.awaitFirstDeletion()
 		r.expectUntouched(healthy, "moldau-1", "moldau-2")
 	}
 	Eventually(t, "the reason", func() error {
 		events := r.Kubectl("get", "events", "--field-selector=reason=FailedDelete")
 		return wait.Expect(strings.Contains(events, "another node is down or out of sync"), "got %s", events)
 	})
-	r.Await("endpointslices", "{.items[?(@.metadata.generateName=='moldau-')].endpoints[?(@.conditions.ready==true)].conditions.ready}", "true true")
+	const bootstrap = ".items[?(@.metadata.generateName=='moldau-')]"
+	r.Await("endpointslices", "{"+bootstrap+".endpoints[?(@.conditions.ready==true)].conditions.ready}", "true true")
 	r.expectNoEviction("moldau-1")
 
 	t.Log("restart a second node on purpose")
@@ -88,6 +88,13 @@ func TestChartRolloutWaitsForFailedNode(t *testing.T) {
 	t.Log("stop all nodes")
 	r.Kubectl("scale", "statefulset/moldau", "--replicas=0")
 	r.Await("pods", "{.items[*].metadata.name}", "")
+}
+
+// awaitFirstDeletion waits until the controller has tried to delete the first pod of a rollout. Only then does it
+// report the new generation.
+func (r *chartRelease) awaitFirstDeletion() {
+	const nodes = "statefulset/moldau"
+	r.Await(nodes, "{.status.observedGeneration}", r.Get(nodes, "{.metadata.generation}"))
 }
 
 // expectUntouched checks that pods have neither restarted nor begun to terminate. before is a result of pods.

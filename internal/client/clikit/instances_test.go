@@ -79,7 +79,8 @@ func TestServiceFailsOver(t *testing.T) {
 }
 
 func TestUnansweredWriteMayHaveTakenEffect(t *testing.T) {
-	closing := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	abort := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+	closing := httptest.NewServer(http.HandlerFunc(abort))
 	defer closing.Close()
 	dead := httptest.NewServer(nil)
 	dead.Close()

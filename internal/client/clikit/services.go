@@ -208,13 +208,14 @@ func (t *serviceTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (t *serviceTransport) send(r *http.Request, header string) (*http.Response, error) {
 	var sent atomic.Bool
-	r = r.Clone(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }}))
+	trace := &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }}
+	r = r.Clone(httptrace.WithClientTrace(r.Context(), trace))
 	if header != "" {
 		r.Header.Set("Authorization", header)
 	}
 	resp, err := t.next.RoundTrip(r)
 	failed, isNetwork := errors.AsType[*net.OpError](err)
-	unsent := !sent.Load() || isNetwork && failed.Op == "dial" // the trace also sees the probes of other instances
+	unsent := !sent.Load() || (isNetwork && failed.Op == "dial") // the trace also sees the probes of other instances
 	if err != nil && !unsent && r.Method != http.MethodGet {
 		return nil, unansweredError{err}
 	}
