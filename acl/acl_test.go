@@ -115,3 +115,27 @@ func TestSpellingsOfAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestDeadLettersNeedReadOnSource(t *testing.T) {
+	a := Authorizer{AllowUnspoken: true, Rules: Compile([]Rule{
+		rule(Allow, "User:alice", Read, Literal, "jobs"),
+		rule(Allow, "User:bob", All, Prefixed, "pay"),
+		rule(Deny, "User:bob", Read, Literal, "pay"),
+	})}
+	for _, c := range []struct {
+		user string
+		op   Operation
+		name string
+		want bool
+	}{
+		{"alice", Read, "jobs-share-dlq", true}, {"bob", Read, "jobs-share-dlq", false},
+		{"bob", Read, "payroll-share-dlq", true}, {"bob", Read, "pay-share-dlq", false},
+		{"bob", Read, "pay-share-dlq-share-dlq", false}, {"bob", Delete, "pay-share-dlq", true},
+	} {
+		who := Caller{Principal: User(c.user)}
+		got, explained := a.Allowed(who, c.op, Topic, c.name), a.Explain(who, c.op, Topic, c.name)
+		if got != c.want || explained.Allowed != c.want {
+			t.Errorf("%+v: got %t and %+v", c, got, explained)
+		}
+	}
+}

@@ -1,6 +1,10 @@
 package acl
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/moldau/moldau/internal/protocol/shareapi"
+)
 
 // Authorizer makes authorization decisions from ACLs and the broker's configuration. The zero value
 // denies everything.
@@ -32,12 +36,17 @@ func (a *Authorizer) SuperUser(c Caller) (entry Principal, found bool) {
 // Allowed reports whether the caller may perform an operation on a resource. Super users may do
 // everything. A Deny ACL takes precedence over an Allow ACL. Without a matching Allow ACL, access
 // is denied, unless the resource has no ACLs at all and AllowUnspoken is set.
+//
+// TOPIC-share-dlq holds copies of the records of TOPIC, so Read on it also requires Read on TOPIC.
 func (a *Authorizer) Allowed(c Caller, op Operation, t ResourceType, name string) bool {
 	if _, super := a.SuperUser(c); super {
 		return true
 	}
 	if a.Rules == nil || t < 0 || t > UserResource {
 		return a.AllowUnspoken
+	}
+	if source, copies := copiedTopic(op, t, name); copies && !a.Allowed(c, op, t, source) {
+		return false
 	}
 	allow, deny := a.Rules.masks(c.Principal, c.Host, t, name)
 	if c.Groups != "" && len(a.Rules.groups) > 0 {
@@ -52,6 +61,14 @@ func (a *Authorizer) Allowed(c Caller, op Operation, t ResourceType, name string
 		return true
 	}
 	return a.AllowUnspoken && !a.Rules.hasACL(t, name)
+}
+
+// copiedTopic returns the other topic whose records an operation reveals.
+func copiedTopic(op Operation, t ResourceType, name string) (source string, copies bool) {
+	if op != Read || t != Topic {
+		return "", false
+	}
+	return shareapi.DeadLetterSource(name)
 }
 
 // probe is a resource name that is not used in practice, so a caller who may use it may use any
@@ -155,6 +172,9 @@ type Decision struct {
 func (a *Authorizer) Explain(c Caller, op Operation, t ResourceType, name string) Decision {
 	if _, super := a.SuperUser(c); super {
 		return Decision{Allowed: true, Reason: SuperUser}
+	}
+	if source, copies := copiedTopic(op, t, name); copies && !a.Allowed(c, op, t, source) {
+		return a.Explain(c, op, t, source)
 	}
 	var allows *Rule
 	principals := c.principals()

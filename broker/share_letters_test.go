@@ -27,8 +27,7 @@ func (m *sharer) awaitCompletion() {
 	})
 }
 
-// The default dead letter has the position of its record, but not the content. The broker's defaults
-// for other topics do not prevent it.
+// The default dead letter has a copy of its record. The broker's defaults for other topics do not prevent it.
 func TestShareDefaultDeadLetters(t *testing.T) {
 	t.Parallel()
 	manual := config.Property{Name: "auto.create.topics.enable", Value: "false"}
@@ -36,8 +35,8 @@ func TestShareDefaultDeadLetters(t *testing.T) {
 	defer n.stop()
 	m := n.queue().exhaust()
 	m.awaitCompletion()
-	want := "= topic:t partition:0 offset:0 group:g delivery.count:5 " +
-		"message:Offset delivery count exceeded the threshold. moldau.timestamp:1700000000000"
+	want := "0=secret topic:t partition:0 offset:0 group:g delivery.count:5 " +
+		"message:Offset delivery count exceeded the threshold."
 	if got := m.deadLettersIn("t-share-dlq"); !slices.Equal(got, []string{want}) {
 		t.Errorf("dead letters %q", got)
 	}

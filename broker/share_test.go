@@ -260,6 +260,9 @@ func (c *client) deadLettersIn(topic string) (out []string) {
 				if !ok {
 					break
 				}
+				if string(header.Key) == "__dlq.errors.moldau.topic.id" {
+					header.Value = []byte("ID")
+				}
 				text += fmt.Sprintf(" %s:%s", strings.TrimPrefix(string(header.Key), "__dlq.errors."), header.Value)
 			}
 			out = append(out, text)
@@ -315,7 +318,9 @@ func TestShareDeadLettersWait(t *testing.T) {
 	m.roundTrip(allow)
 	m.expect("")
 	m.eventually("the end of the queue", func() bool { start, _ := m.progress(); return start == 1 })
-	if got, want := m.deadLetters(), "= topic:t partition:0 offset:0 group:g delivery.count:1 message:Offset rejected by client."; !slices.Equal(got, []string{want}) {
+	want := "= topic:t partition:0 offset:0 group:g delivery.count:1 message:Offset rejected by client. " +
+		"moldau.topic.id:ID moldau.timestamp:1700000000000"
+	if got := m.deadLetters(); !slices.Equal(got, []string{want}) {
 		t.Errorf("dead letters %q", got)
 	}
 }
@@ -338,7 +343,7 @@ func TestShareDeadLettersOfDeletedRecords(t *testing.T) {
 	c.roundTrip(allow)
 	c.eventually("the end of the queue", func() bool { start, _ := m.progress(); return start == 2 })
 	want := []string{
-		"= topic:t partition:0 offset:0 group:g delivery.count:1 message:Offset rejected by client.",
+		"= topic:t partition:0 offset:0 group:g delivery.count:1 message:Offset rejected by client. moldau.topic.id:ID",
 		"k1=v1 topic:t partition:0 offset:1 group:g delivery.count:1 message:Offset rejected by client.",
 	}
 	if got := c.deadLetters(); !slices.Equal(got, want) {

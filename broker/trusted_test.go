@@ -104,7 +104,8 @@ func TestShareGroupReadsAMalformedBatch(t *testing.T) {
 			m.await("0-2#1")
 			m.ack(acks(0, 2, ackReject, ackAccept, ackAccept))
 			c.eventually("the end of the queue", func() bool { start, _ := m.progress(); return start == 3 })
-			want := "= topic:t partition:0 offset:0 group:g delivery.count:1 message:Offset rejected by client."
+			want := "= topic:t partition:0 offset:0 group:g delivery.count:1 message:Offset rejected by client." +
+				" moldau.topic.id:ID"
 			if got := c.deadLetters(); !slices.Equal(got, []string{want}) || !n.events.has("share-delay-invalid") {
 				t.Errorf("dead letters %q", got)
 			}

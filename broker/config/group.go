@@ -58,13 +58,42 @@ type ShareGroup struct {
 
 	// Pacing limits the records of a fetch by the member's rate of acknowledgements.
 	Pacing bool
+	// LockIsExplicit is true if a setting names the lock duration or its maximum.
+	LockIsExplicit bool
 
 	// DeadLetterDefault is true if the dead letters go to the default topic of their source.
 	DeadLetterDefault    bool
 	DeadLetterTopic      string // empty if the group names no dead-letter topic
-	DeadLetterCopyRecord bool
+	DeadLetterCopies     Copies
 	DeadLetterAutoCreate bool   // errors.deadletterqueue.auto.create.topics.enable
 	DeadLetterPrefix     string // errors.deadletterqueue.topic.name.prefix
+}
+
+// Copies says whether dead letters contain their records.
+type Copies int8
+
+// The values of Copies.
+const (
+	CopiesNever Copies = iota
+	CopiesAlways
+	// CopiesIfGuarded copies a record only if nobody can read the copy without access to the source.
+	CopiesIfGuarded
+)
+
+func (r groupReader) copies(defaultTopic bool) Copies {
+	const name = "errors.deadletterqueue.copy.record.enable"
+	switch {
+	case r.value(name).Bool:
+		return CopiesAlways
+	case defaultTopic && !r.isExplicit(name):
+		return CopiesIfGuarded
+	}
+	return CopiesNever
+}
+
+// isExplicit reports whether a group property is set, on the group or through its synonym.
+func (r groupReader) isExplicit(name string) bool {
+	return r.layers.effective(table.byGroup[name]).origin != OriginDefault
 }
 
 // StreamsGroup is the configuration of a streams group (KIP-1071).
@@ -85,9 +114,10 @@ func ResolveGroup(l Layers) Group {
 	policy := strings.ToLower(r.broker("group.consumer.migration.policy").Text)
 	reset, _ := parseOffsetReset(r.value("share.auto.offset.reset").Text)
 	// An empty topic name and a disabled creation apply to the default topic only if they are set explicitly.
-	named := l.effective(table.byGroup[deadLetterTopicName]).origin != OriginDefault
+	named := r.isExplicit(deadLetterTopicName)
 	defaultLetters := !named && r.broker("moldau.share.dead.letters.enable").Bool
 	create := l.effective(table.byBroker["errors.deadletterqueue.auto.create.topics.enable"])
+	lockMax := l.effective(table.byBroker["group.share.max.record.lock.duration.ms"])
 	return Group{
 		Consumer: ConsumerGroup{
 			Membership:           r.membership("consumer"),
@@ -111,9 +141,10 @@ func ResolveGroup(l Layers) Group {
 			OrderHeader:             r.value("moldau.share.order.header").Text,
 			OrderWaitingMax:         r.int("moldau.share.order.waiting.max"),
 			Pacing:                  r.value("moldau.share.pacing.enable").Bool,
+			LockIsExplicit:          r.isExplicit("share.record.lock.duration.ms") || lockMax.origin != OriginDefault,
 			DeadLetterDefault:       defaultLetters,
 			DeadLetterTopic:         r.value(deadLetterTopicName).Text,
-			DeadLetterCopyRecord:    r.value("errors.deadletterqueue.copy.record.enable").Bool,
+			DeadLetterCopies:        r.copies(defaultLetters),
 			DeadLetterAutoCreate:    create.Bool || (defaultLetters && create.origin == OriginDefault),
 			DeadLetterPrefix:        r.broker("errors.deadletterqueue.topic.name.prefix").Text,
 		},

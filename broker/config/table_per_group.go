@@ -16,7 +16,8 @@ func perGroupEntries() []Entry {
 			Synonyms: []Synonym{{"group.consumer.session.timeout.ms", 1}}, Min: "group.consumer.min.session.timeout.ms", Max: "group.consumer.max.session.timeout.ms",
 			Doc: "The time without a heartbeat after which a member is removed from a consumer group."},
 		{Name: "errors.deadletterqueue.copy.record.enable", Type: Boolean, Scope: ScopeGroup, Default: value("false"), Dynamic: Cluster, Importance: Medium,
-			Doc: "Whether a dead-letter record contains the key and value of the original record."},
+			Doc: "Whether a dead-letter record contains the key and value of the original record. " +
+				"The default topics, TOPIC-share-dlq, contain them unless this property is explicitly false."},
 		{Name: "errors.deadletterqueue.topic.name", Type: String, Scope: ScopeGroup, Default: value(""), Dynamic: Cluster, Importance: Medium,
 			Doc: "The dead-letter topic of a share group. " +
 				"If it is not set, moldau.share.dead.letters.enable applies. " +

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/serde"
 )
@@ -59,6 +60,9 @@ func (r *request) masks() records.Masks { return r.masksOf(r.PathValue("topic"))
 func (r *request) masksOf(topic string) (m records.Masks) {
 	if c := service.CallerOf(r.Context()); c != nil && c.Name != "" && slices.Contains(r.api.Unmasked, c.Name) {
 		return nil
+	}
+	if source, copies := shareapi.DeadLetterSource(topic); copies {
+		m = r.masksOf(source)
 	}
 	for _, mask := range r.api.Masks {
 		if !mask.matches(topic) {

@@ -10,7 +10,9 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 	"github.com/moldau/moldau/internal/service"
 )
 
@@ -21,6 +23,9 @@ func (r *request) maskedTopics() (topics []string) {
 	}
 	for _, mask := range r.api.Masks {
 		topics = append(topics, mask.Topic)
+		if !strings.HasSuffix(mask.Topic, "*") { // the dead letters, and their own dead letters, copy the records
+			topics = append(topics, mask.Topic+shareapi.DeadLetterSuffix+"*")
+		}
 	}
 	return topics
 }

@@ -149,7 +149,7 @@ func (r *router) complete(ctx context.Context, l *deadletter.Letter) (deadletter
 		return "", fmt.Errorf("cannot read the original message at offset %d of %s-%d: %w", l.Offset, l.Topic, l.Partition, err)
 	case rec == nil:
 		return skipDeleted, nil
-	case !l.Describes(kafkaRecord(rec)):
+	case !l.Describes(r.known[l.Topic].ID, kafkaRecord(rec)):
 		return skipReplaced, nil
 	}
 	l.Key, l.Value, l.Headers = rec.Key, rec.Value, rec.Headers

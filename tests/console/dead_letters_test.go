@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -93,6 +94,37 @@ func TestRedriveOfShareGroups(t *testing.T) {
 	l.post("/topics/jobs/empty", `{}`)
 	l.command("group delete dlq.false.moldau-redrive", "") // forgets that its letter was sent
 	l.post("/topics/dlq.false/redrive", `{"remove":true}`, "is deleted or not committed", "nothing was deleted")
+}
+
+// A default dead letter outlasts its record, and has the masks of its source. A letter without a copy
+// never stands for the record of a recreated topic, even if that has the same timestamp.
+func TestRedriveAfterSourceIsRecreated(t *testing.T) {
+	t.Parallel()
+	brokers := startSmallNode(t)
+	settings := append(quickConsole(), "moldau.console.masks=jobs:value")
+	l := newLedger(t, brokers, node.Service(t, "console", brokers, settings...))
+	create := func(value string) {
+		l.command("topic create jobs --partitions 1 --config retention.ms=-1", "")
+		job := &kgo.Record{Topic: "jobs", Value: []byte(value), Timestamp: time.Unix(1e9, 0)}
+		l.must(l.client().ProduceSync(t.Context(), job).FirstErr())
+	}
+	create("secret")
+	l.command("topic create dlq.bare --config errors.deadletterqueue.group.enable=true", "")
+	l.command("config alter group bare --config errors.deadletterqueue.topic.name=dlq.bare", "")
+	for _, group := range []string{"bare", "plain"} {
+		l.command("consume jobs --share -n 1 --ack reject --group "+group, "secret")
+	}
+	l.awaitAPI("/topics/dlq.bare/records", `"found":1`)
+	l.awaitAPI("/topics/jobs-share-dlq/records", `"found":1`)
+	l.post("/topics/jobs-share-dlq/redrive", `{"to":"dlq.bare"}`, "masked")
+	l.command("topic redrive dlq.bare --dry-run", "1 would be sent")
+
+	_, err := l.admin.DeleteTopic(t.Context(), "jobs")
+	l.must(err)
+	create("other")
+	l.post("/topics/dlq.bare/redrive", `{}`, "a newer or different message")
+	l.post("/topics/jobs-share-dlq/redrive", `{}`, `"to":{"jobs":1}`)
+	l.command("consume jobs -e -f %v;", "other;secret;")
 }
 
 func TestRedriveDeletesOnlyWhatItSent(t *testing.T) {

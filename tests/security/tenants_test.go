@@ -247,9 +247,13 @@ func TestTenantRedrivesDefaultDeadLetters(t *testing.T) {
 	wait.True(t, waitTimeout, "the topic", func() bool {
 		return strings.Contains(n.succeeds("alice", "topic list"), "shop.jobs-share-dlq")
 	})
-	if letter := n.succeeds("alice", "consume shop.jobs-share-dlq -n 1"); strings.Contains(letter, "secret") {
-		t.Errorf("the dead letter has the record's content: %s", letter)
+	if letter := n.succeeds("alice", "consume shop.jobs-share-dlq -n 1"); !strings.Contains(letter, "secret") {
+		t.Errorf("the dead letter lacks the record's content: %s", letter)
 	}
+	n.succeeds("root", "acl add --allow bob --operation read --topic shop.jobs-share-dlq")
+	n.fails("bob", "consume shop.jobs-share-dlq -n 1", "shop.jobs")
+	n.succeeds("root", "acl add --allow bob --operation read --topic shop.jobs")
+	n.succeeds("bob", "consume shop.jobs-share-dlq -n 1")
 	n.succeeds("alice", "topic redrive shop.jobs-share-dlq")
 	got := n.succeeds("alice", "consume shop.jobs --share --group shop.workers -n 1")
 	if !strings.Contains(got, "secret") {

@@ -67,7 +67,8 @@ func (h *Handler) addInFlight(may *access.Permissions, g *shareOffsetsGroup) {
 				var f shareapi.InFlight
 				key := state.Key{Group: g.GroupID, TopicPartition: id}
 				f.Acquired, f.Delayed, f.Archiving = h.shares.Held(key)
-				if f.Order = h.shares.Order(key); f.Order != nil && !may.May(acl.Read, acl.Topic, t.Topic) {
+				f.Order = h.shares.Order(key)
+				if f.Order != nil && !may.May(acl.Read, acl.Topic, t.Topic) {
 					f.Order.HideKeys()
 				}
 				f.AddTo(&t.Partitions[i].UnknownTags)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strconv"
@@ -32,6 +33,8 @@ const (
 	NoInput       Reason = "a window, buffer or timer failed, so there is no input message to send"
 	Repartitioned Reason = "the data has the format of an internal topic of Streams or SQL; only that topic is accepted as the target topic"
 	NoPosition    Reason = "there is neither a copy of the original message nor its position"
+	Unidentified  Reason = "the original message was not copied, and a recreated topic could have another one " +
+		"at its offset; if the original topic was not recreated, enter it as the target topic"
 )
 
 // Letter is a parsed dead letter.
@@ -44,6 +47,7 @@ type Letter struct {
 
 	writer  string
 	noInput bool
+	topicID string // of the original topic, or empty
 	stamp   string // the original's timestamp in milliseconds, or empty
 }
 
@@ -87,6 +91,7 @@ func Parse(r *kgo.Record) *Letter {
 	switch writer {
 	case share:
 		l.Incomplete, l.stamp = empty, fields[shareapi.DeadLetterTimestamp]
+		l.topicID = fields[shareapi.DeadLetterTopicID]
 	case streams:
 		l.Incomplete = slices.ContainsFunc(strings.Split(fields["omitted"], ","), func(part string) bool { return part != "" && part != "message" })
 		l.noInput = fields["offset"] == "-1" || l.Topic == "punctuation" && empty && !l.Incomplete
@@ -127,6 +132,8 @@ func (l *Letter) Destination(target string) (string, Reason) {
 		return "", Repartitioned
 	case l.Incomplete && !l.located():
 		return "", NoPosition
+	case l.Incomplete && l.writer == share && l.topicID == "" && target != l.Topic: // from Kafka or version 0.5.0
+		return "", Unidentified
 	case l.Topic == "" && target == "":
 		return "", NoOrigin
 	}
@@ -144,11 +151,12 @@ func IsRepartitionTopic(topic string) bool {
 // skewMax is how far a producer's clock may be ahead of the clock that stamps a dead letter.
 const skewMax = time.Second
 
-// Describes reports whether the record at the letter's position can be the one that failed. A topic
-// that was recreated has newer records at the same offsets.
-func (l *Letter) Describes(r *kgo.Record) bool {
-	if l.stamp != "" {
-		return l.stamp == strconv.FormatInt(r.Timestamp.UnixMilli(), 10)
+// Describes reports whether the record at the letter's position, in the topic with the given ID, can be the one
+// that failed. A topic that was recreated has other records at the same offsets.
+func (l *Letter) Describes(topicID [16]byte, r *kgo.Record) bool {
+	if l.topicID != "" {
+		isSameTime := l.stamp == "" || l.stamp == strconv.FormatInt(r.Timestamp.UnixMilli(), 10)
+		return isSameTime && l.topicID == base64.RawURLEncoding.EncodeToString(topicID[:])
 	}
 	return !r.Timestamp.After(l.Timestamp.Add(skewMax)) && (l.Key == nil || bytes.Equal(l.Key, r.Key))
 }

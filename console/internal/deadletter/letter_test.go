@@ -28,7 +28,10 @@ func TestDestination(t *testing.T) {
 		{"v", "S.topic=a-b-subscription-response-topic S.offset=4", "a", string(Repartitioned)},
 		{"v", "S.topic=a-b-repartition S.partition=1 S.offset=4", "a-b-repartition", "a-b-repartition 1 false 0"},
 		{"v", "Q.topic=a Q.partition=0 Q.offset=4 Q.group=g", "", "a 0 false 0"},
-		{"", "Q.topic=a Q.partition=0 Q.offset=4 Q.group=g", "", "a 0 true 0"},
+		{"", "Q.topic=a Q.partition=0 Q.offset=4 Q.moldau.topic.id=x", "", "a 0 true 0"},
+		{"", "Q.topic=a Q.partition=0 Q.offset=4 Q.group=g", "", string(Unidentified)},
+		{"", "Q.topic=a Q.partition=0 Q.offset=4 Q.group=g", "b", string(Unidentified)},
+		{"", "Q.topic=a Q.partition=0 Q.offset=4 Q.group=g", "a", "a 0 true 0"},
 		{"", "Q.topic=a", "b", string(NoPosition)},
 		{"v", "K.exception-fqcn=e K.original-topic=a K.original-topic=a-retry", "", "a -1 false 0"},
 	} {
@@ -50,18 +53,23 @@ func TestRecreatedTopic(t *testing.T) {
 		return &kgo.Record{Key: []byte(key), Timestamp: time.Unix(seconds, 0)}
 	}
 	l := Parse(record("k", 100))
-	if !l.Describes(record("k", 90)) || l.Describes(record("k", 110)) || l.Describes(record("other", 90)) {
+	describes := func(key string, seconds int64) bool { return l.Describes([16]byte{}, record(key, seconds)) }
+	if !describes("k", 90) || describes("k", 110) || describes("other", 90) {
 		t.Error("a dead letter must describe only an earlier record with its key")
 	}
 }
 
 // A producer chooses its timestamps, so they can be ahead of the broker's clock, or old in a recreated topic.
-func TestShareLetterNamesTimestamp(t *testing.T) {
+func TestShareLetterIdentifiesRecord(t *testing.T) {
 	l := Parse(&kgo.Record{Timestamp: time.UnixMilli(1000), Headers: []kgo.RecordHeader{
 		{Key: share + "topic", Value: []byte("a")}, {Key: share + "moldau.timestamp", Value: []byte("60000")},
+		{Key: share + "moldau.topic.id", Value: []byte("_wAAAAAAAAAAAAAAAAAAAA")},
 	}})
+	if l.Describes([16]byte{1}, &kgo.Record{Timestamp: time.UnixMilli(60000)}) {
+		t.Error("the letter describes a record of another topic with the same name")
+	}
 	for ms, want := range map[int64]bool{60000: true, 60001: false, 500: false} {
-		if got := l.Describes(&kgo.Record{Timestamp: time.UnixMilli(ms)}); got != want {
+		if got := l.Describes([16]byte{255}, &kgo.Record{Timestamp: time.UnixMilli(ms)}); got != want {
 			t.Errorf("the letter describes a record with the timestamp %d: %t", ms, got)
 		}
 	}

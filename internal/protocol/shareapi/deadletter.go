@@ -10,9 +10,12 @@ import (
 // tenant and the prefixed ACLs of its source.
 const DeadLetterSuffix = "-share-dlq"
 
-// DeadLetterTimestamp ends the name of the header with the timestamp of the failed record, in milliseconds. It
-// tells that record from another one at the same offset, as in a recreated topic.
-const DeadLetterTimestamp = "moldau.timestamp"
+// The ends of the names of the headers that identify the record of a dead letter without a copy. A recreated
+// topic or a truncated log can have another record at the same offset.
+const (
+	DeadLetterTopicID   = "moldau.topic.id"  // in base64url, as Kafka prints it
+	DeadLetterTimestamp = "moldau.timestamp" // in milliseconds
+)
 
 // topicNameMax is the maximum length of a topic name.
 const topicNameMax = 249
@@ -28,4 +31,10 @@ func DeadLetterTopic(source string) string {
 	}
 	end := fmt.Sprintf("-%08x%s", crc32.ChecksumIEEE([]byte(source)), DeadLetterSuffix)
 	return name[:topicNameMax-len(end)] + end
+}
+
+// DeadLetterSource returns the topic whose records a default dead-letter topic may copy. Whatever restricts
+// the readers of that source must also restrict those of the copies.
+func DeadLetterSource(topic string) (source string, ok bool) {
+	return strings.CutSuffix(topic, DeadLetterSuffix)
 }

@@ -95,8 +95,8 @@ func (p *partition) forwardSome(set *settings, letters []window.DeadLetter) (las
 	if err != nil {
 		return 0, 0, err
 	}
-	b := letterBatch{p: p, letters: letters, copies: set.DeadLetterCopyRecord, limit: limit, now: p.s.cfg.Clock.Wall(), builder: batch.NewBuilder(batch.BuilderOptions{})}
-	b.stamps = set.DeadLetterDefault
+	b := letterBatch{p: p, letters: letters, copies: p.copies(set), limit: limit, now: p.s.cfg.Clock.Wall()}
+	b.builder = batch.NewBuilder(batch.BuilderOptions{})
 	if err := b.fill(); err != nil || b.builder.Count() == 0 {
 		return b.last, 0, err
 	}
@@ -136,7 +136,6 @@ type letterBatch struct {
 	p       *partition
 	letters []window.DeadLetter
 	copies  bool
-	stamps  bool // a topic that a group names has only the headers of KIP-1191
 	limit   int
 	now     int64
 
@@ -225,29 +224,14 @@ func (b *letterBatch) add(r *batch.Record) {
 		return
 	}
 	letter := batch.NewRecord{Timestamp: b.now, Headers: b.context(l, r.Offset)}
-	if b.stamps && !b.copies && r.Timestamp != unread {
-		letter.Headers = append(letter.Headers, batch.RecordHeader{
-			Key: []byte(headerPrefix + shareapi.DeadLetterTimestamp), Value: strconv.AppendInt(nil, r.Timestamp, 10),
-		})
-	}
 	if b.copies {
-		whole := batch.NewRecord{Timestamp: b.now, Key: r.Key, Value: r.Value}
-		for it := r.Headers(); ; {
-			h, ok := it.Next()
-			if !ok {
-				break
-			}
-			if !bytes.HasPrefix(h.Key, []byte(headerPrefix)) {
-				whole.Headers = append(whole.Headers, h)
-			}
-		}
-		whole.Headers = append(whole.Headers, letter.Headers...)
-		if batch.HeaderSize+batch.RecordSize(0, whole) <= b.limit {
-			letter = whole
-		} else {
-			const note = " The record was too large to copy."
-			message := &letter.Headers[len(letter.Headers)-1]
-			message.Value = append(message.Value, note...)
+		letter = b.withCopy(letter, r)
+	}
+	if isBare := letter.Key == nil && letter.Value == nil && len(letter.Headers) == contextHeaders; isBare {
+		letter.Headers = append(letter.Headers, letterHeader(shareapi.DeadLetterTopicID, b.p.key.Topic.String()))
+		if r.Timestamp != unread {
+			stamp := strconv.FormatInt(r.Timestamp, 10)
+			letter.Headers = append(letter.Headers, letterHeader(shareapi.DeadLetterTimestamp, stamp))
 		}
 	}
 	if b.builder.Count() > 0 && b.builder.SizeWith(letter) > b.limit {
@@ -257,19 +241,47 @@ func (b *letterBatch) add(r *batch.Record) {
 	b.err = cmp.Or(b.err, b.builder.Append(letter))
 }
 
-// headerPrefix starts the names of the headers that describe a dead letter (KIP-1191).
-const headerPrefix = "__dlq.errors."
+// withCopy returns a letter with the content of its record, or with a note if that is too large.
+func (b *letterBatch) withCopy(letter batch.NewRecord, r *batch.Record) batch.NewRecord {
+	whole := batch.NewRecord{Timestamp: b.now, Key: r.Key, Value: r.Value}
+	for it := r.Headers(); ; {
+		h, ok := it.Next()
+		if !ok {
+			break
+		}
+		if !bytes.HasPrefix(h.Key, []byte(headerPrefix)) {
+			whole.Headers = append(whole.Headers, h)
+		}
+	}
+	whole.Headers = append(whole.Headers, letter.Headers...)
+	if batch.HeaderSize+batch.RecordSize(0, whole) <= b.limit {
+		return whole
+	}
+	message := &letter.Headers[contextHeaders-1]
+	message.Value = append(message.Value, " The record was too large to copy."...)
+	return letter
+}
+
+// A dead letter has contextHeaders headers whose names start with headerPrefix (KIP-1191).
+const (
+	headerPrefix   = "__dlq.errors."
+	contextHeaders = 6
+)
+
+func letterHeader(name, value string) batch.RecordHeader {
+	return batch.RecordHeader{Key: []byte(headerPrefix + name), Value: []byte(value)}
+}
 
 func (b *letterBatch) context(l *window.DeadLetter, offset int64) (headers []batch.RecordHeader) {
 	message := "Offset delivery count exceeded the threshold."
 	if l.Rejected {
 		message = "Offset rejected by client."
 	}
-	for _, h := range [...][2]string{
+	for _, h := range [contextHeaders][2]string{
 		{"topic", b.p.topic}, {"partition", strconv.Itoa(int(b.p.key.Partition))}, {"offset", strconv.FormatInt(offset, 10)},
 		{"group", b.p.key.Group}, {"delivery.count", strconv.Itoa(int(l.Count))}, {"message", message},
 	} {
-		headers = append(headers, batch.RecordHeader{Key: []byte(headerPrefix + h[0]), Value: []byte(h[1])})
+		headers = append(headers, letterHeader(h[0], h[1]))
 	}
 	return headers
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/coordinator/share/window"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 const rejected = "Offset rejected by client."
@@ -20,6 +21,11 @@ func letter(copied string, offset, count int, message string) string {
 	return fmt.Sprintf("%s __dlq.errors.topic=jobs __dlq.errors.partition=0 __dlq.errors.offset=%d __dlq.errors.group=g __dlq.errors.delivery.count=%d __dlq.errors.message=%s",
 		copied, offset, count, message)
 }
+
+// The headers that identify a record without a copy.
+var topicID = " __dlq.errors.moldau.topic.id=" + jobs.Topic.String()
+
+const stamp = " __dlq.errors.moldau.timestamp=946684800000"
 
 func (w *world) wantLetters(want ...string) {
 	w.t.Helper()
@@ -46,7 +52,7 @@ func TestDeadLetters(t *testing.T) {
 		w.wantLetters(
 			letter(`"k=v" k=v`, 0, 1, rejected),
 			letter(`"__dlq.erro"`, 2, 1, rejected),
-			letter(`""`, 3, 1, rejected+" The record was too large to copy."),
+			letter(`""`, 3, 1, rejected+" The record was too large to copy.")+topicID+stamp,
 			letter(`"flaky"`, 4, 2, "Offset delivery count exceeded the threshold."),
 		)
 		w.wantStoredStart(5)
@@ -83,10 +89,33 @@ func TestDeadLetterWaitsForTopic(t *testing.T) {
 				w.configure(metaimage.ResourceTopic, "dlq.b", allow)
 				w.configure(metaimage.ResourceGroup, "g", config.Map{"errors.deadletterqueue.topic.name": "dlq.b"})
 				w.pass(deadLetterRetryMax)
-				w.wantLetters(letter(`""`, 0, 1, rejected))
+				w.wantLetters(letter(`""`, 0, 1, rejected) + topicID)
 				w.wantStoredStart(1)
 				w.wantEvents("dead-letters-resumed")
 			})
 		})
 	}
+}
+
+// A broker of version 0.5.0 would serve a copy to a user who may not read its source.
+func TestDefaultCopiesWaitForClusterLevel(t *testing.T) {
+	run(t, nil, func(w *world) {
+		w.configure(metaimage.ResourceBroker, "", config.Map{"moldau.share.dead.letters.enable": "true"})
+		w.createTopic("jobs-share-dlq", 2)
+		w.configure(metaimage.ResourceTopic, "jobs-share-dlq", config.Map{deadLetterProperty: "true"})
+		a := w.open("a")
+		w.produce("0", "1", "2")
+		w.wantFetch(a, "0-2#1")
+		reject := func(offset int64) {
+			w.wantAck(a, acks(offset, window.Reject), kafka.ErrNone)
+			w.pass(0)
+		}
+		reject(0)
+		w.apply(metaimage.Level(clusterlevel.Version06).Record(metaimage.LevelNewest.MetadataVersion()))
+		reject(1)
+		w.configure(metaimage.ResourceGroup, "g", config.Map{"errors.deadletterqueue.copy.record.enable": "false"})
+		reject(2)
+		bare := func(offset int) string { return letter(`""`, offset, 1, rejected) + topicID + stamp }
+		w.wantLetters(bare(0), letter(`"1"`, 1, 1, rejected), bare(2))
+	})
 }

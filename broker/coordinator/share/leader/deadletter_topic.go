@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/protocol/shareapi"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 )
@@ -21,6 +22,19 @@ import (
 
 // letterRetentionMin is the retention of a default dead-letter topic whose source has a shorter one.
 const letterRetentionMin = 7 * 24 * time.Hour
+
+// letterOverhead is the size by which a dead letter may exceed its record. A group ID can take half of it.
+const letterOverhead = 64 << 10
+
+// copies reports whether the partition's dead letters contain their records. The ACLs and masks of a source
+// guard its default topic, but only if that topic has the source's whole name, and not on version 0.5.0.
+func (p *partition) copies(set *settings) bool {
+	if set.DeadLetterCopies != config.CopiesIfGuarded {
+		return set.DeadLetterCopies == config.CopiesAlways
+	}
+	source, _ := shareapi.DeadLetterSource(p.deadLetterName(set))
+	return source == p.topic && p.s.cfg.Manager.Image().Level() >= clusterlevel.Version06
+}
 
 // deadLetterName returns the name of the topic for the partition's dead letters.
 func (p *partition) deadLetterName(set *settings) string {
@@ -71,6 +85,8 @@ func (p *partition) createDeadLetterTopic(set *settings) error {
 			retentionMs = -1
 		}
 		t = defaultLetterTopic(len(source.Replicas)-len(source.Adding), retentionMs, p.s.cfg.Host.TopicPolicy(name))
+		bytesMax := strconv.Itoa(min(c.MaxMessageBytes+letterOverhead, math.MaxInt32))
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "max.message.bytes", Value: &bytesMax})
 	}
 	t.Topic = name
 	t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: deadLetterProperty, Value: new("true")})
@@ -90,7 +106,7 @@ func defaultLetterTopic(replicas int, retentionMs int64, policy tenant.Policy) k
 		NumPartitions:     int32(nearest(1, policy.Partitions)),
 		ReplicationFactor: int16(nearest(int64(replicas), policy.Replication)),
 		Configs: []kmsg.CreateTopicsRequestTopicConfig{
-			{Name: "cleanup.policy", Value: new("delete")}, // a dead letter without a copy has no key
+			{Name: "cleanup.policy", Value: new("delete")}, // each failure of a key must remain
 			{Name: "retention.ms", Value: new(strconv.FormatInt(retentionMs, 10))},
 			{Name: "retention.bytes", Value: new("-1")},
 		},

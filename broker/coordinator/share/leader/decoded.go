@@ -115,7 +115,8 @@ func (d *decoded) index() {
 		if key := lastHeader(&r, d.view.keyHeader); key != nil {
 			record.Key = key
 		}
-		if record.DueMs = delays.dueOf(&r); record.DueMs != 0 && !d.view.ordered {
+		record.DueMs = delays.dueOf(&r)
+		if record.DueMs != 0 && !d.view.ordered {
 			d.delays = append(d.delays, window.Delay{Offset: r.Offset, DueMs: record.DueMs})
 		}
 		d.largest = max(d.largest, r.Size)

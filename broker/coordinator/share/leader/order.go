@@ -31,11 +31,10 @@ func (f *fetch) acquireOrdered(pt *part, plan seglog.ReadPlan, records int64) (m
 	for i, d := range c.batches {
 		batches[i] = &d.Batch
 	}
-	demand := window.Demand{Member: f.ss.member.id, MaxRecords: records}
 	budget := window.Budget{Bytes: plan.MaxBytes, PerBatch: batch.HeaderSize, AtLeastOne: plan.AtLeastOne}
 	p.change(f.set, func(w *window.Window, now window.Now) {
 		if !f.ss.closed.Load() {
-			pt.Acquired = w.AcquireOrdered(demand, budget, batches, rules, now)
+			pt.Acquired = w.AcquireOrdered(f.demand(records), budget, batches, rules, now)
 			p.totals.Acquired += count(pt.Acquired)
 		}
 		next := w.Wanted(nil, 1, rules)

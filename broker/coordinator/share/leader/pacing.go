@@ -4,12 +4,25 @@ import (
 	"math"
 	"sync"
 
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coordinator/share/pace"
 	"github.com/moldau/moldau/broker/coordinator/share/window"
 	"github.com/moldau/moldau/broker/kafka"
 )
 
 // This file connects a session to its pace.Pacer.
+
+// lockDoublingsMax lets the default lock of 30 seconds grow to 8 minutes. A client may spend 5 minutes on a
+// poll by default (max.poll.interval.ms).
+const lockDoublingsMax = 4
+
+// lockDoublings returns window.Rules.LockDoublingsMax for a group.
+func lockDoublings(c *config.ShareGroup) int {
+	if !c.Pacing || c.LockIsExplicit {
+		return 0
+	}
+	return lockDoublingsMax
+}
 
 // pacing is the Pacer of a session.
 type pacing struct {
@@ -27,11 +40,19 @@ func (f *fetch) limitRecords() {
 	f.ss.pacing.mu.Lock()
 	defer f.ss.pacing.mu.Unlock()
 	f.limit = f.ss.pacing.Limit(now)
+	f.lapses = f.ss.pacing.Lapses()
 	if wait, withheld := f.ss.pacing.Withheld(now); withheld {
 		f.limit, f.MaxWait = 0, min(f.MaxWait, wait)
 	}
 	if f.limit <= f.MaxRecords {
 		f.MaxRecords, f.Exact = f.limit, true
+	}
+}
+
+// demand returns the member's demand for a number of records.
+func (f *fetch) demand(records int64) window.Demand {
+	return window.Demand{
+		Member: f.ss.member.id, MaxRecords: records, BatchSize: f.BatchSize, Exact: f.Exact, Lapses: f.lapses,
 	}
 }
 
@@ -62,7 +83,7 @@ func (f *fetch) reportDelivery() {
 	now := f.s.cfg.Clock.Mono()
 	f.ss.pacing.mu.Lock()
 	defer f.ss.pacing.mu.Unlock()
-	f.ss.pacing.Delivered(list, f.set.RecordLockDuration, now)
+	f.ss.pacing.Delivered(list, f.set.rules.Lock(f.lapses), now)
 }
 
 // reportAcks tells the Pacer the acknowledgements of a request, after they were applied.

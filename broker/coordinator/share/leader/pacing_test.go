@@ -1,13 +1,18 @@
 package leader
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coordinator/share/window"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/partition/groupconfig"
 )
 
 // accept accepts a range of offsets after the given time of work.
@@ -61,5 +66,54 @@ func TestPacingWithholdsPrefetch(t *testing.T) {
 		}
 		w.wantAck(a, acks(1, window.Renew), kafka.ErrNone)
 		w.wantFetch(a, "2-2#1") // a member that renews its locks can hold several records
+	})
+}
+
+// A record can wait behind the member's jobs from other brokers. The member must lose only its first locks,
+// unless a setting names their duration.
+func TestLocksGrowForLateMember(t *testing.T) {
+	for name, c := range map[string]struct {
+		group, broker config.Map
+		want          string
+	}{
+		"defaults":     {want: "0-0#1 0-0#2 1-1#1 2-2#1"},
+		"group's lock": {group: config.Map{"share.record.lock.duration.ms": "30000"}},
+		"default lock": {broker: config.Map{"group.share.record.lock.duration.ms": "30000"}},
+		"longest lock": {broker: config.Map{"group.share.max.record.lock.duration.ms": "30000"}},
+		"no pacing":    {group: config.Map{"moldau.share.pacing.enable": "false"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, config.Map{"moldau.share.pacing.enable": "true"}, func(w *world) {
+				w.configure(metaimage.ResourceGroup, "g", c.group)
+				w.s.configs = groupconfig.New(1, c.broker)
+				w.produce(make([]string, 4)...)
+				a, got := w.open("a"), []string{}
+				for range 4 {
+					got = append(got, w.fetch(a, func(f *Fetch) { f.MaxRecords, f.Exact = 1, true }))
+					w.pass(45 * time.Second)
+					w.s.Acknowledge(a, acks(int64(got[len(got)-1][0]-'0'), window.Accept), nil)
+				}
+				if want := cmp.Or(c.want, "0-0#1 0-0#2 0-0#3 0-0#4"); strings.Join(got, " ") != want {
+					t.Errorf("fetched %s, want %s", got, want)
+				}
+			})
+		})
+	}
+}
+
+// Each delivery can go to another member that is late for the first time. The last one must outlast a poll of
+// five minutes, but a job that hangs must still reach the delivery limit.
+func TestLocksGrowWithDeliveries(t *testing.T) {
+	run(t, config.Map{"moldau.share.pacing.enable": "true", "share.delivery.count.limit": "6"}, func(w *world) {
+		w.s.configs = groupconfig.New(1, config.Map{}) // allows more sessions
+		w.produce("job")
+		idle := w.open("idle")
+		for i, seconds := range []time.Duration{30, 60, 120, 240, 480, 480} {
+			w.wantFetch(w.open(fmt.Sprint(i)), fmt.Sprint("0-0#", i+1))
+			w.pass((seconds - 2) * time.Second)
+			w.wantFetch(idle, "")
+			w.pass(time.Second)
+		}
+		w.wantStoredStart(1)
 	})
 }

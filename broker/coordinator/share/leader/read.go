@@ -140,8 +140,7 @@ func (f *fetch) acquireStored(pt *part, plan seglog.ReadPlan, records int64) (mo
 func (f *fetch) acquireFound(pt *part, found *window.Found, records int64) (moved bool) {
 	pt.p.change(f.set, func(w *window.Window, now window.Now) {
 		if !f.ss.closed.Load() {
-			demand := window.Demand{Member: f.ss.member.id, MaxRecords: records, BatchSize: f.BatchSize, Exact: f.Exact}
-			pt.Acquired = w.Acquire(f.paced(demand, found), found, &f.set.rules, now)
+			pt.Acquired = w.Acquire(f.paced(f.demand(records), found), found, &f.set.rules, now)
 			pt.p.totals.Acquired += count(pt.Acquired)
 		}
 		next := w.Wanted(nil, 1, &f.set.rules)

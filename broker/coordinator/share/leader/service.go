@@ -133,7 +133,7 @@ func (s *Service) settingsOf(group string) *settings {
 	letters := c.DeadLetterDefault || (c.DeadLetterTopic != "" && groupconfig.DeadLettersEnabled(img))
 	return &settings{c, window.Rules{
 		LockDuration: c.RecordLockDuration, DeliveryLimit: int16(c.DeliveryCountLimit), LocksMax: int64(c.PartitionMaxRecordLocks),
-		Renew: c.RenewAcknowledge, DeadLetters: letters,
+		Renew: c.RenewAcknowledge, DeadLetters: letters, LockDoublingsMax: lockDoublings(c),
 		Backoff: c.RedeliveryBackoff, BackoffMax: c.RedeliveryBackoffMax,
 		Order: window.OrderRules{Enabled: c.Ordered, Header: c.OrderHeader, WaitingMax: int64(c.OrderWaitingMax)},
 	}}

@@ -10,6 +10,8 @@
 //     therefore does not slow a fast member down.
 //   - At a limit of one, the member gets no record while it holds one. A client that prefetches
 //     would otherwise need two jobs' time for each lock.
+//   - A round whose locks expire is a lapse, which lengthens the member's later locks. No limit helps a
+//     member whose record waits behind those of other brokers.
 package pace
 
 import (
@@ -48,7 +50,8 @@ type Delivery struct {
 type Pacer struct {
 	limit    int64         // 0 means 1
 	shortest time.Duration // of all rounds, or 0
-	round    *round        // nil between rounds
+	lapses   int
+	round    *round // nil between rounds
 }
 
 // round is the fetch that is being measured.
@@ -65,6 +68,9 @@ func (p *Pacer) Limit(now clock.Mono) int64 {
 	return max(p.limit, 1)
 }
 
+// Lapses returns the number of rounds whose locks had expired at the latest call of Limit.
+func (p *Pacer) Lapses() int { return p.lapses }
+
 // Withheld reports whether a fetch must not acquire any record, and returns its longest wait.
 func (p *Pacer) Withheld(now clock.Mono) (wait time.Duration, withheld bool) {
 	if p.Limit(now) > 1 || p.round == nil || p.round.renewed {
@@ -73,7 +79,7 @@ func (p *Pacer) Withheld(now clock.Mono) (wait time.Duration, withheld bool) {
 	return min(max(now.Sub(p.round.began)/pauseShare, pauseMin), pauseMax), true
 }
 
-// Delivered reports the records of a response. The Pacer keeps the list.
+// Delivered reports the records of a response, and the member's lock duration. The Pacer keeps the list.
 func (p *Pacer) Delivered(list []Delivery, lock time.Duration, now clock.Mono) {
 	p.expire(now)
 	if p.round != nil || len(list) == 0 {
@@ -132,6 +138,7 @@ func (p *Pacer) measured(id kafka.TopicPartition, now clock.Mono) []window.Acqui
 func (p *Pacer) expire(now clock.Mono) {
 	if r := p.round; r != nil && now >= r.expires {
 		p.limit, p.round = min(p.limit, r.completed/2), nil
+		p.lapses++
 	}
 }
 

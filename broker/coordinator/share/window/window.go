@@ -38,8 +38,10 @@ const RunsMax = 10_000
 
 // Rules holds the group's settings. They may change between calls.
 type Rules struct {
-	LockDuration  time.Duration
-	DeliveryLimit int16
+	LockDuration time.Duration
+	// LockDoublingsMax limits how often the duration of a new lock doubles. See Lock.
+	LockDoublingsMax int
+	DeliveryLimit    int16
 	// LocksMax is share.partition.max.record.locks.
 	LocksMax int64
 	// Renew allows consumers to renew their locks.
@@ -51,6 +53,11 @@ type Rules struct {
 	Backoff, BackoffMax time.Duration
 	Order               OrderRules
 }
+
+// Lock returns the duration of a lock that has doubled up to n times. It doubles with each earlier delivery of
+// the record, and with each fetch whose locks the member has lost. A broker cannot see how long a record waits
+// behind the member's other work, so a fixed duration could expire on every delivery of a job that succeeds.
+func (r *Rules) Lock(n int) time.Duration { return r.LockDuration << min(n, r.LockDoublingsMax) }
 
 // Now is a reading of both clocks. Wall is in milliseconds.
 type Now struct {

@@ -163,7 +163,10 @@ func TestAgainstModel(t *testing.T) {
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"acquire": func(t *rapid.T) {
-				take(Demand{member.Draw(t, "member"), rapid.Int64Range(1, 20).Draw(t, "max"), rapid.Int64Range(0, 9).Draw(t, "size"), rapid.Bool().Draw(t, "exact")})
+				take(Demand{
+					Member: member.Draw(t, "member"), MaxRecords: rapid.Int64Range(1, 20).Draw(t, "max"),
+					BatchSize: rapid.Int64Range(0, 9).Draw(t, "size"), Exact: rapid.Bool().Draw(t, "exact"),
+				})
 			},
 			"acknowledge": func(t *rapid.T) {
 				who, types := member.Draw(t, "member"), rapid.SliceOfN(rapid.Int8Range(Gap, Renew), 1, 3).Draw(t, "types")

@@ -207,7 +207,7 @@ func (e *episode) configure(reset string) bool {
 	set(!e.letters, "errors.deadletterqueue.topic.name", "")
 	e.paced = e.Env.Rand.IntN(2) != 0
 	set(!e.paced, "moldau.share.pacing.enable", false)
-	set(e.copies, "errors.deadletterqueue.copy.record.enable", true)
+	set(e.copies != e.unnamed, "errors.deadletterqueue.copy.record.enable", e.copies) // the default topic has copies
 	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	resp, ok := e.request(actor.AnyNode, req).(*kmsg.IncrementalAlterConfigsResponse)
 	return ok && e.succeeds("IncrementalAlterConfigs", resp.Resources[0].ErrorCode)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/internal/records"
 )
@@ -86,11 +87,17 @@ func (e *episode) checkLetter(partition int, r queued, letter *records.Record) {
 	}
 	fmt.Fprintf(&want, "%[1]stopic=%[2]s %[1]spartition=%[3]d %[1]soffset=%[4]d %[1]sgroup=%[2]s %[1]sdelivery.count=%[5]d %[1]smessage=%[6]s ",
 		letterPrefix, e.name, partition, r.offset, r.count, message)
+	identified := false
 	for _, h := range letter.Headers {
-		if !e.unnamed || h.Key != letterPrefix+"moldau.timestamp" {
+		switch h.Key {
+		case letterPrefix + "moldau.topic.id":
+			identified = string(h.Value) == kafka.UUID(e.topic.ID).String()
+		case letterPrefix + "moldau.timestamp":
+		default:
 			fmt.Fprintf(&got, "%s=%s ", h.Key, h.Value)
 		}
 	}
+	e.expect(copied != identified, "the dead letter of %+v needs either a copy or the ID of its topic", r)
 	note, ok := strings.CutPrefix(got.String(), want.String())
 	e.expect(ok && (r.deleted || (note != "") == (e.copies && !fits)), "a dead letter has the headers %q instead of %q", &got, &want)
 }
