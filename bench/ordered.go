@@ -56,7 +56,11 @@ func (s *session) orderedCases() (cases []ordered.Case) {
 	add("franz-go", nil, nil, distinct, ordered.None, ordered.Key)
 	add("franz-go", nil, nil, shared, ordered.None, ordered.Key)
 	python, missing := peer.FindLibrdkafka(root)
-	add("librdkafka", []string{python, program("work.py")}, missing, shared, ordered.None, ordered.Key)
+	// librdkafka has no strict limit. Without an order it receives the rest of a batch, whatever it asks for.
+	for _, records := range []string{"1", "10"} {
+		command := []string{python, program("work.py"), records}
+		add("librdkafka-poll-"+records, command, missing, shared, ordered.None, ordered.Key)
+	}
 	jars, missing := peer.FindClients(root)
 	add("java", jars.Program(program("Work.java")), missing, shared, ordered.None, ordered.Key)
 	jars, missing = peer.FindParallelConsumer(root)

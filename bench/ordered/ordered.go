@@ -81,10 +81,12 @@ type Result struct {
 	Round       int     `json:"round"`
 	RecordsPerS float64 `json:"records_per_s"`
 	// CPUMicros and WireBytes are the server's CPU time and all bytes that it has sent, per record.
-	CPUMicros   float64 `json:"server_cpu_us"`
-	WireBytes   float64 `json:"wire_bytes"`
-	OthersShare float64 `json:"others_share"`
-	TooBusy     bool    `json:"too_busy"`
+	CPUMicros float64 `json:"server_cpu_us"`
+	WireBytes float64 `json:"wire_bytes"`
+	// FetchRecords is the number of records per ShareFetch request, or 0 if there are no such requests.
+	FetchRecords float64 `json:"fetch_records"`
+	OthersShare  float64 `json:"others_share"`
+	TooBusy      bool    `json:"too_busy"`
 }
 
 // Run writes the backlogs and runs all rounds.
@@ -181,19 +183,23 @@ func (c *Config) run(ctx context.Context, one Case) (Result, error) {
 	if records == 0 || after.records >= backlog {
 		return Result{}, fmt.Errorf("the workers stopped after %d of %d records", after.records, backlog)
 	}
+	var fetchRecords float64
+	if after.fetches > before.fetches {
+		fetchRecords = records / (after.fetches - before.fetches)
+	}
 	return Result{
 		Part: "ordered", Library: one.Library, Order: one.Order, Load: one.Load.Topic,
 		RecordsPerS: records / usage.Wall.Seconds(), CPUMicros: float64(usage.Server.Microseconds()) / records,
-		WireBytes:   (after.sent - before.sent) / records,
+		WireBytes: (after.sent - before.sent) / records, FetchRecords: fetchRecords,
 		OthersShare: usage.OthersShare, TooBusy: usage.OthersShare > c.OthersMax,
 	}, nil
 }
 
 // reading holds the counters at one time.
 type reading struct {
-	records int
-	sent    float64
-	cpu     proc.Reading
+	records       int
+	sent, fetches float64
+	cpu           proc.Reading
 }
 
 func (c *Config) read(w *workers) (r reading, err error) {
@@ -207,6 +213,7 @@ func (c *Config) read(w *workers) (r reading, err error) {
 		return r, err
 	}
 	r.sent = node.Metrics(metrics).Sum("kafka_server_socket_server_metrics_outgoing_byte_total")
+	r.fetches = node.Metrics(metrics).Sum("kafka_network_requestmetrics_requests_total", `request="ShareFetch"`)
 	records, pid := w.progress()
 	if pid == 0 {
 		pid = os.Getpid()

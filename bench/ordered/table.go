@@ -19,14 +19,16 @@ const (
 
 // median returns the medians of the valid runs of a case, and whether there are any.
 func median(results []Result, one Case) (m Result, ok bool) {
-	var rates, cpu, wire []float64
+	var rates, cpu, wire, fetched []float64
 	for _, r := range results {
 		same := r.Library == one.Library && r.Order == one.Order && r.Load == one.Load.Topic
 		if same && !r.TooBusy {
 			rates, cpu, wire = append(rates, r.RecordsPerS), append(cpu, r.CPUMicros), append(wire, r.WireBytes)
+			fetched = append(fetched, r.FetchRecords)
 		}
 	}
 	m.RecordsPerS, m.CPUMicros, m.WireBytes = stats.Median(rates), stats.Median(cpu), stats.Median(wire)
+	m.FetchRecords = stats.Median(fetched)
 	return m, len(rates) > 0
 }
 
@@ -59,11 +61,12 @@ func Print(w io.Writer, cases []Case, results []Result) error {
 		verdicts = append(verdicts, judge(results, one)...)
 	}
 	return table.Judged(w, func(t *tabwriter.Writer) {
-		fmt.Fprintln(t, "load\tlibrary\torder\trecords/s\tserver's CPU, µs per record\tbytes sent per record")
+		fmt.Fprintln(t, "load\tlibrary\torder\trecords/s\tserver's CPU, µs per record\tbytes sent per record"+
+			"\trecords per fetch")
 		for _, one := range cases {
 			fmt.Fprintf(t, "%s\t%s\t%s\t", one.Load.Topic, one.Library, one.Order)
 			if m, ok := median(results, one); ok {
-				fmt.Fprintf(t, "%.0f\t%.0f\t%.0f\n", m.RecordsPerS, m.CPUMicros, m.WireBytes)
+				fmt.Fprintf(t, "%.0f\t%.0f\t%.0f\t%.1f\n", m.RecordsPerS, m.CPUMicros, m.WireBytes, m.FetchRecords)
 			} else {
 				fmt.Fprintln(t, table.TooBusy)
 			}

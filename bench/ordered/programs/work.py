@@ -1,6 +1,6 @@
-"""Runs share consumers of librdkafka that ask for one record at a time, until it is killed.
+"""Runs share consumers of librdkafka that ask for POLL_RECORDS at a time, until it is killed.
 
-Arguments: BOOTSTRAP TOPIC GROUP CONSUMERS WORK_MS
+Arguments: POLL_RECORDS BOOTSTRAP TOPIC GROUP CONSUMERS WORK_MS
 Each finished record prints its consumer, key and offset."""
 import os
 import sys
@@ -9,11 +9,12 @@ import time
 
 from confluent_kafka import ShareConsumer
 
-bootstrap, topic, group, consumers, work_ms = sys.argv[1:]
+poll_records, bootstrap, topic, group, consumers, work_ms = sys.argv[1:]
 
 
 def consume(number: int) -> None:
-    with ShareConsumer({"bootstrap.servers": bootstrap, "group.id": group, "max.poll.records": 1}) as consumer:
+    config = {"bootstrap.servers": bootstrap, "group.id": group, "max.poll.records": int(poll_records)}
+    with ShareConsumer(config) as consumer:
         consumer.subscribe([topic])
         while True:
             for record in consumer.poll(1.0):
