@@ -14,13 +14,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
+	"github.com/moldau/moldau/bench/shares"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
@@ -112,25 +112,16 @@ func (c *Config) Run(ctx context.Context) (results []Result, err error) {
 }
 
 func (c *Config) fill(ctx context.Context, load Load) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Server.Addr), kgo.ProducerBatchMaxBytes(load.BatchBytes),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.UnknownTopicRetries(-1))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	if _, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, nil, load.Topic); err != nil {
-		return err
-	}
-	var first kgo.FirstErrPromise
-	value, draw := make([]byte, recordBytes), rand.New(rand.NewPCG(1, 1))
-	for key := range backlog {
-		if load.Keys > 0 {
-			key = draw.IntN(load.Keys)
-		}
-		record := &kgo.Record{Topic: load.Topic, Key: []byte(strconv.Itoa(key)), Value: value}
-		client.Produce(ctx, record, first.Promise())
-	}
-	return first.Err()
+	draw := rand.New(rand.NewPCG(1, 1))
+	return shares.Backlog{
+		Topic: load.Topic, Partitions: 1, Records: backlog, RecordBytes: recordBytes, BatchBytes: load.BatchBytes,
+		Key: func(key int64) []byte {
+			if load.Keys > 0 {
+				key = int64(draw.IntN(load.Keys))
+			}
+			return strconv.AppendInt(nil, key, 10)
+		},
+	}.Write(ctx, c.Server)
 }
 
 // newGroup configures a group that starts at the beginning of the backlog.

@@ -109,21 +109,10 @@ func (c *Config) Run(ctx context.Context) (results []Result, err error) {
 }
 
 func (c *Config) fill(ctx context.Context, s *peer.Server) error {
-	p, err := kgo.NewClient(kgo.SeedBrokers(s.Addr), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchMaxBytes(batchBytesMax), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.UnknownTopicRetries(-1))
-	if err != nil {
-		return err
-	}
-	defer p.Close()
-	if _, err := kadm.NewClient(p).CreateTopic(ctx, partitions, 1, nil, topic); err != nil {
-		return err
-	}
-	var first kgo.FirstErrPromise
-	value := make([]byte, recordBytes)
-	for i := range c.Records {
-		p.Produce(ctx, &kgo.Record{Partition: int32(i % partitions), Value: value}, first.Promise())
-	}
-	return first.Err()
+	return Backlog{
+		Topic: topic, Partitions: partitions, Records: c.Records, RecordBytes: recordBytes, BatchBytes: batchBytesMax,
+		Key: func(int64) []byte { return nil },
+	}.Write(ctx, s)
 }
 
 // newGroup creates a share group that starts at the beginning of the backlog.
