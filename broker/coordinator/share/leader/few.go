@@ -12,11 +12,10 @@ const fewRecords = 64
 // acquireFew is acquireFrom for an unordered fetch of a few records. Such fetches would otherwise each read
 // and verify the same large batch, and together exhaust the memory for responses.
 func (f *fetch) acquireFew(pt *part, plan seglog.ReadPlan, records int64) (moved bool, err error) {
-	p, rules := pt.p, &f.set.rules
+	p := pt.p
 	p.acquiring.Lock()
 	defer p.acquiring.Unlock()
-	var wanted []window.Range
-	p.change(f.set, func(w *window.Window, _ window.Now) { wanted = w.Wanted(nil, records, rules) })
+	wanted := p.wanted(f.set, records)
 	if len(wanted) == 0 || wanted[0].First < plan.From || wanted[0].First >= plan.UpTo {
 		return true, nil
 	}

@@ -21,8 +21,7 @@ func (f *fetch) acquireOrdered(pt *part, plan seglog.ReadPlan, records int64) (m
 	// Fetches that woke together would otherwise all decode the same batch for the same record.
 	p.acquiring.Lock()
 	defer p.acquiring.Unlock()
-	c := collection{f: f, pt: pt, plan: plan}
-	p.change(f.set, func(w *window.Window, _ window.Now) { c.wanted = w.Wanted(nil, records, rules) })
+	c := collection{f: f, pt: pt, plan: plan, wanted: p.wanted(f.set, records)}
 	c.skipTo(plan.From) // lower offsets may be in the object store, and need another plan
 	if err := c.collect(); err != nil {
 		return false, err

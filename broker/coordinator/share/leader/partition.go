@@ -117,6 +117,12 @@ func (p *partition) changeAt(set *settings, now window.Now, f func(*window.Windo
 	return true
 }
 
+// wanted returns the ranges from which up to a number of records can be acquired.
+func (p *partition) wanted(set *settings, records int64) (list []window.Range) {
+	p.change(set, func(w *window.Window, _ window.Now) { list = w.Wanted(nil, records, &set.rules) })
+	return list
+}
+
 func (p *partition) wakeSessions() {
 	for _, ss := range p.sessions {
 		signal(ss.wake)
