@@ -251,7 +251,7 @@ func TestTenantRedrivesDefaultDeadLetters(t *testing.T) {
 		t.Errorf("the dead letter lacks the record's content: %s", letter)
 	}
 	n.succeeds("root", "acl add --allow bob --operation read --topic shop.jobs-share-dlq")
-	n.fails("bob", "consume shop.jobs-share-dlq -n 1", "shop.jobs")
+	n.fails("bob", "consume shop.jobs-share-dlq -n 1", "at least one of these applies")
 	n.succeeds("root", "acl add --allow bob --operation read --topic shop.jobs")
 	n.succeeds("bob", "consume shop.jobs-share-dlq -n 1")
 	n.succeeds("alice", "topic redrive shop.jobs-share-dlq")

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 // ExplainCodes replaces the protocol's descriptions of common errors in a message, which name neither the
@@ -45,14 +46,23 @@ func missing(user string, needs []Permission, resource acl.ResourceType, message
 	named := slices.DeleteFunc(slices.Clone(candidates), func(p Permission) bool {
 		return !strings.Contains(message, " "+p.Name+": ")
 	})
+	if len(named) > 0 {
+		candidates = named
+	}
+	isUncertain := len(named) == 0 && len(candidates) > 1
+	for _, p := range candidates {
+		source, copies := shareapi.DeadLetterSource(p.Name)
+		if copies && resource == acl.Topic && p.Operation == acl.Read { // see acl.Authorizer.Allowed
+			p.Name, isUncertain = source, true
+			candidates = append(candidates, p)
+		}
+	}
 	prefix := ""
 	switch {
 	case len(candidates) == 0:
 		const remedy = "an administrator can grant it with 'moldau acl add'"
 		return strings.TrimSpace("the user "+user) + " is missing a permission; " + remedy
-	case len(named) > 0:
-		candidates = named
-	case len(candidates) > 1:
+	case isUncertain:
 		prefix = "at least one of these applies: "
 	}
 	var sentences []string
