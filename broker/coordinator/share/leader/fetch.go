@@ -64,12 +64,12 @@ type part struct {
 // fetch is one call of Service.Fetch.
 type fetch struct {
 	*Fetch
-	s      *Service
-	ss     *Session
-	set    *settings
-	parts  []part
-	limit  int64 // of the member, in records
-	lapses int   // of the member
+	s         *Service
+	ss        *Session
+	set       *settings
+	parts     []part
+	limit     int64 // of the member, in records
+	doublings int   // of the member's lock duration
 	// watches holds the messages to the shards in the current round.
 	watches []*shard.Fetch
 	wait    *shard.FetchWait

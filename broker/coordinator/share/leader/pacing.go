@@ -40,7 +40,7 @@ func (f *fetch) limitRecords() {
 	f.ss.pacing.mu.Lock()
 	defer f.ss.pacing.mu.Unlock()
 	f.limit = f.ss.pacing.Limit(now)
-	f.lapses = f.ss.pacing.Lapses()
+	f.doublings = f.ss.pacing.Doublings()
 	if wait, withheld := f.ss.pacing.Withheld(now); withheld {
 		f.limit, f.MaxWait = 0, min(f.MaxWait, wait)
 	}
@@ -52,7 +52,7 @@ func (f *fetch) limitRecords() {
 // demand returns the member's demand for a number of records.
 func (f *fetch) demand(records int64) window.Demand {
 	return window.Demand{
-		Member: f.ss.member.id, MaxRecords: records, BatchSize: f.BatchSize, Exact: f.Exact, Lapses: f.lapses,
+		Member: f.ss.member.id, MaxRecords: records, BatchSize: f.BatchSize, Exact: f.Exact, Doublings: f.doublings,
 	}
 }
 
@@ -83,7 +83,7 @@ func (f *fetch) reportDelivery() {
 	now := f.s.cfg.Clock.Mono()
 	f.ss.pacing.mu.Lock()
 	defer f.ss.pacing.mu.Unlock()
-	f.ss.pacing.Delivered(list, f.set.rules.Lock(f.lapses), now)
+	f.ss.pacing.Delivered(list, f.set.rules.Lock(f.doublings), now)
 }
 
 // reportAcks tells the Pacer the acknowledgements of a request, after they were applied.

@@ -10,12 +10,13 @@
 //     therefore does not slow a fast member down.
 //   - At a limit of one, the member gets no record while it holds one. A client that prefetches
 //     would otherwise need two jobs' time for each lock.
-//   - A round whose locks expire is a lapse, which lengthens the member's later locks. No limit helps a
-//     member whose record waits behind those of other brokers.
+//   - The member's locks grow to four times its longest round. No limit helps a member whose record
+//     waits behind those of other brokers.
 package pace
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -33,6 +34,8 @@ const (
 	// horizonRounds is the horizon as a multiple of the shortest round. A member may spend that time
 	// on any poll, for example to commit to a database. It then loses only an eighth of its throughput.
 	horizonRounds = 8
+	// marginDoublings is the binary logarithm of the ratio between a lock and the longest round.
+	marginDoublings = 2
 	// pauseMin and pauseMax limit the wait of a fetch that gets no record, because acknowledgements
 	// wait behind it. Between them, the wait is pauseShare of the time that the job has taken.
 	pauseMin, pauseMax = time.Millisecond, 250 * time.Millisecond
@@ -48,10 +51,10 @@ type Delivery struct {
 // Pacer holds the limit of one member. The zero value is that of a new member. A Pacer is not safe
 // for concurrent use.
 type Pacer struct {
-	limit    int64         // 0 means 1
-	shortest time.Duration // of all rounds, or 0
-	lapses   int
-	round    *round // nil between rounds
+	limit     int64         // 0 means 1
+	shortest  time.Duration // of all rounds, or 0
+	doublings int           // of the lock duration
+	round     *round        // nil between rounds
 }
 
 // round is the fetch that is being measured.
@@ -68,8 +71,8 @@ func (p *Pacer) Limit(now clock.Mono) int64 {
 	return max(p.limit, 1)
 }
 
-// Lapses returns the number of rounds whose locks had expired at the latest call of Limit.
-func (p *Pacer) Lapses() int { return p.lapses }
+// Doublings returns how often the lock duration must double for the member. Call Limit first.
+func (p *Pacer) Doublings() int { return p.doublings }
 
 // Withheld reports whether a fetch must not acquire any record, and returns its longest wait.
 func (p *Pacer) Withheld(now clock.Mono) (wait time.Duration, withheld bool) {
@@ -138,7 +141,7 @@ func (p *Pacer) measured(id kafka.TopicPartition, now clock.Mono) []window.Acqui
 func (p *Pacer) expire(now clock.Mono) {
 	if r := p.round; r != nil && now >= r.expires {
 		p.limit, p.round = min(p.limit, r.completed/2), nil
-		p.lapses++
+		p.doublings += marginDoublings
 	}
 }
 
@@ -154,6 +157,7 @@ func (p *Pacer) finish(lock time.Duration, now clock.Mono) {
 	p.limit, p.round = max(p.limit, min(within(horizon), growthMax*r.size)), nil
 	if !r.renewed { // otherwise the member keeps its locks itself
 		p.limit = min(p.limit, within(lock/2))
+		p.doublings = max(p.doublings, bits.Len64(uint64((took<<marginDoublings-1)/lock)))
 	}
 }
 

@@ -19,8 +19,8 @@ type Demand struct {
 	// Exact selects the acquire mode record_limit (KIP-1206). Otherwise an acquisition continues to
 	// the end of a record batch.
 	Exact bool
-	// Lapses is the number of fetches whose locks the member has lost.
-	Lapses int
+	// Doublings lengthens the locks of a slow member. See Rules.Lock.
+	Doublings int
 }
 
 // Found describes consecutive record batches of the log.
@@ -181,7 +181,7 @@ func (a *acquisition) take(i int, last int64) {
 		taken.unit = Range{r.First, whole}
 	}
 	taken.state, taken.member = state.Acquired, a.d.Member
-	taken.until = a.now.Mono.Add(a.rules.Lock(int(r.count) + a.d.Lapses))
+	taken.until = a.now.Mono.Add(a.rules.Lock(int(r.count) + a.d.Doublings))
 	taken.count = min(r.count, math.MaxInt16-1) + 1
 	a.left, a.unit = a.left-taken.size(), taken.unit
 	a.out = append(a.out, Acquired{taken.Range, taken.count})

@@ -106,7 +106,7 @@ func (w *Window) auditAcquire(old *Window, d Demand, f *Found, rules *Rules, now
 		if s.count == 0 {
 			s.unit = Range{out[i].First, min(w.statusAt(offset).unit.Last, f.endOf(out[i].Last))}
 		}
-		until := now.Mono.Add(rules.Lock(int(s.count) + d.Lapses))
+		until := now.Mono.Add(rules.Lock(int(s.count) + d.Doublings))
 		return status{state: state.Acquired, count: s.count + 1, member: d.Member, until: until, unit: s.unit}
 	}, ranges...)
 	w.auditAmount(old, d, f, rules, out, skipped)

@@ -55,8 +55,8 @@ type Rules struct {
 }
 
 // Lock returns the duration of a lock that has doubled up to n times. It doubles with each earlier delivery of
-// the record, and with each fetch whose locks the member has lost. A broker cannot see how long a record waits
-// behind the member's other work, so a fixed duration could expire on every delivery of a job that succeeds.
+// the record, and for a member that is slow. A broker cannot see how long a record waits behind the member's
+// other work, so a fixed duration could expire on every delivery of a job that succeeds.
 func (r *Rules) Lock(n int) time.Duration { return r.LockDuration << min(n, r.LockDoublingsMax) }
 
 // Now is a reading of both clocks. Wall is in milliseconds.
