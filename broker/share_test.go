@@ -396,7 +396,7 @@ func TestShareReadCommitted(t *testing.T) {
 	write()
 	m.expect("")
 	p := write()
-	m.expect("") // the broker completes the abort marker itself
+	m.await("1-1#1") // the abort marker, which consumers acknowledge as a gap
 	c.commitTransaction(p)
 	c.eventually("the commit marker", func() bool { return c.fetch("t", 0, 0).HighWatermark == 4 })
 	m.await("2-3#1")

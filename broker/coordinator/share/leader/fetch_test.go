@@ -188,17 +188,28 @@ func TestCorruptBaseOffsetSkipsNoRecord(t *testing.T) {
 // librdkafka acknowledges the offsets without a record only if it has also received a record. An acquisition
 // of such offsets alone would stay locked, and would hold the start offset.
 func TestAcquisitionHasRecord(t *testing.T) {
-	run(t, nil, func(w *world) {
+	run(t, config.Map{"moldau.share.pacing.enable": "true"}, func(w *world) {
 		a, one := w.open("a"), func(f *Fetch) { f.MaxRecords, f.Exact = 1, true }
 		for producer := range int64(2) {
 			w.produceWith(batch.BuilderOptions{Producer: &batch.Producer{ID: producer}, Transactional: true}, "job")
 			w.endTransaction(producer, batch.ControlCommit)
 		}
 		w.wantFetch(a, "0-0#1", one)
+		w.wantAck(a, acks(0, window.Accept), kafka.ErrNone)
 		w.wantFetch(a, "2-2#1", one)
 		w.wantFetch(a, "")
-		w.wantAck(a, append(acks(0, window.Accept), acks(2, window.Accept)...), kafka.ErrNone)
+		w.wantAck(a, acks(2, window.Accept), kafka.ErrNone)
 		w.wantStoredStart(4)
+	})
+}
+
+// Java's client reports the acknowledged marker to its callback, and Kafka's tests wait for that.
+func TestUnpacedMemberAcquiresMarker(t *testing.T) {
+	run(t, nil, func(w *world) {
+		a := w.open("a")
+		w.produceWith(batch.BuilderOptions{Producer: &batch.Producer{}, Transactional: true}, "job")
+		w.endTransaction(0, batch.ControlAbort)
+		w.wantFetch(a, "1-1#1")
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 // This file completes an acquisition that has only transaction markers and compacted offsets. Consumers
 // acknowledge such offsets as gaps, but librdkafka does so only if the response also has a record.
+// A paced member would then be stuck. Without pacing, a member receives such offsets, as in Kafka.
 
 // hasRecord reports whether an acquired offset has a record in the verified and decrypted batches. It returns
 // true if it cannot tell.

@@ -120,7 +120,7 @@ func (f *fetch) acquireStored(pt *part, plan seglog.ReadPlan, records int64) (mo
 		ext.Release()
 		return moved, nil
 	}
-	if !f.hasRecord(pt, ext.Unsealed()) {
+	if f.set.Pacing && !f.hasRecord(pt, ext.Unsealed()) {
 		ext.Release()
 		f.archiveAcquired(pt)
 		return true, nil
