@@ -88,14 +88,20 @@ func (j *JVM) produce(t Target, s Scenario, topic string, measure Measure) (Resu
 	if s.PerSecond > 0 {
 		throughput, linger = s.PerSecond/s.producers(), s.Linger
 	}
+	// The tool rejects a property on its command line if the value has an equals sign, as a JAAS line does.
+	config := filepath.Join(j.dir, "producer.properties")
+	if err := os.WriteFile(config, []byte(strings.Join(t.JavaClient, "\n")), 0o600); err != nil {
+		return Result{}, err
+	}
 	servers := strings.Join(t.Addrs, ",")
-	producer := append([]string{
+	producer := []string{
 		"producer", "--topic", topic, "--num-records", fmt.Sprint(s.Records / int64(s.producers())),
-		"--throughput", fmt.Sprint(throughput), "--payload-file", payload, "--command-property",
+		"--throughput", fmt.Sprint(throughput), "--payload-file", payload,
+		"--command-config", config, "--command-property",
 		"bootstrap.servers=" + servers, "compression.type=" + cmp.Or(s.Codec, "none"),
 		fmt.Sprint("batch.size=", s.BatchBytes), fmt.Sprint("linger.ms=", linger.Milliseconds()),
 		fmt.Sprint("buffer.memory=", bufferedBytesMax/s.producers()),
-	}, t.JavaClient...)
+	}
 	clients := slices.Repeat([]string{strings.Join(producer, "\t")}, s.producers())
 	for i := range s.Consumers {
 		consumer := append([]string{
