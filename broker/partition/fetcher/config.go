@@ -35,8 +35,6 @@ const (
 	// pinnedBytesMax limits the memory of a peer's responses that wait to be written to one log
 	// directory. Above the limit, fetching for that directory pauses. Config.Memory can lower it.
 	pinnedBytesMax = 64 << 20
-	// pooledBytesMin is the smallest response size whose memory is reused.
-	pooledBytesMin = 2 << 10
 	// responseOverheadBytes is the size of a typical response without its records: about 50 bytes
 	// for each of 20,000 partitions.
 	responseOverheadBytes = 1 << 20

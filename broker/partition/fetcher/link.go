@@ -39,6 +39,7 @@ type link struct {
 	waiting []request // sent and awaiting a response
 
 	// Owned by the reader goroutine.
+	length    [4]byte // of the next response
 	sentFetch map[kafka.TopicPartition]sentFetch
 	// continued is the request that has another response, without its changes to the session, or nil.
 	continued *request
@@ -194,7 +195,7 @@ func (l *link) read() error {
 // the buffer grows only as bytes arrive.
 func (l *link) readFrame() ([]byte, error) {
 	f := l.p.f
-	var length [4]byte
+	length := &l.length
 	for n := 0; n < len(length); {
 		if err := l.conn.SetReadTimeout(f.cfg.WaitMax + f.cfg.Timeout); err != nil {
 			return nil, err

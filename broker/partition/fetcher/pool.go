@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
-	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
@@ -18,6 +18,8 @@ type pool struct {
 	wholeBytesMax int    // see Config
 	freed         func() // called when a log directory is no longer full; must not block
 	allotment     func() allotment
+	frames        buffer.Frames
+	shares        reuse.Pool[share]
 
 	mu     sync.Mutex
 	cache  buffer.Kept
@@ -45,15 +47,16 @@ type share struct {
 
 // share returns a log directory's share of a response.
 func (p *pool) share(frame *buffer.Frame, dir *logdir.Dir) *share {
-	s := &share{pool: p, dir: dir, data: frame.Slice(frame.Bytes())}
-	s.frame = buffer.NewFrame(s.data.Bytes, s)
+	s := p.shares.Get()
+	*s = share{pool: p, dir: dir, data: frame.Slice(frame.Bytes())}
+	s.frame = p.frames.New(s.data.Bytes, s)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.pinned == nil {
 		p.pinned = make(map[*logdir.Dir]pinned)
 	}
 	d := p.pinned[dir]
-	d.bytes += int64(len(s.data.Bytes))
+	d.bytes += pinnedBy(s.data.Bytes)
 	if !d.full {
 		d.limit = p.allotment().pinnedBytes
 		d.full = d.bytes > d.limit
@@ -65,17 +68,22 @@ func (p *pool) share(frame *buffer.Frame, dir *logdir.Dir) *share {
 	return s
 }
 
+// pinnedBy returns the memory that a waiting response is charged with. A small one has the smallest buffer.
+func pinnedBy(response []byte) int64 { return int64(max(len(response), buffer.ClassSize(1))) }
+
 // TakeBack implements buffer.Home.
 func (s *share) TakeBack(b []byte) {
 	p := s.pool
 	p.mu.Lock()
 	d := p.pinned[s.dir]
-	d.bytes -= int64(len(b))
+	d.bytes -= pinnedBy(b)
 	freed := d.full && d.bytes <= d.limit/2
 	d.full = d.full && !freed
 	p.pinned[s.dir] = d
 	p.mu.Unlock()
 	s.data.Release()
+	*s = share{}
+	p.shares.Put(s)
 	if freed {
 		mark.Hit("fetcher.resumed-after-backlog")
 		p.freed()
@@ -98,25 +106,23 @@ func (p *pool) cachedBytesMax() int64 {
 // cached buffer of at most twice that size, or allocates one. Above wholeBytesMax, the buffer is
 // smaller than size and grows as bytes arrive.
 func (p *pool) get(size int) []byte {
-	if size < bound.Of("fetcher.pooled-bytes", pooledBytesMin, 64, 2048) {
-		return make([]byte, 0, size)
-	}
 	size = min(size, p.wholeBytesMax)
 	fresh := buffer.ClassSize(size)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := p.cache.Least(fresh, 2*size); n > 0 {
+	if n := p.cache.Least(fresh, max(fresh, 2*size)); n > 0 {
 		return p.cache.Take(n)[:0]
 	}
 	p.cache.Shrink(p.cachedBytesMax() - int64(fresh)) // evict unsuitable buffers to make room for the new one
 	return make([]byte, 0, fresh)
 }
 
-// use accounts for a response that is passed on.
-func (p *pool) use(b []byte) {
+// use accounts for a response that is passed on, and returns its frame.
+func (p *pool) use(b []byte) *buffer.Frame {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.inUse += int64(len(b))
+	return p.frames.New(b, p)
 }
 
 // TakeBack implements buffer.Home.
@@ -124,9 +130,7 @@ func (p *pool) TakeBack(b []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.inUse -= int64(len(b))
-	if cap(b) >= bound.Of("fetcher.pooled-bytes", pooledBytesMin, 64, 2048) {
-		p.cache.Put(b, p.cachedBytesMax())
-	}
+	p.cache.Put(b, p.cachedBytesMax())
 }
 
 // trim frees unused buffers and returns the delay until it should run again.

@@ -30,7 +30,7 @@ func TestPool(t *testing.T) {
 		{ask: 5<<20 - 1, want: 5 << 20},      // allocated
 		{ask: 10<<20 + 9999, want: 12 << 20}, // the requested maximum plus overhead
 		{ask: 40 << 20, want: 12 << 20},      // only the initial buffer
-		{ask: pooledBytesMin - 1, want: pooledBytesMin - 1},
+		{ask: 30, want: 2 << 10},
 	} {
 		b := p.get(step.ask)
 		if len(b) != 0 || cap(b) != step.want {

@@ -30,8 +30,7 @@ const tagDiverging = 0 // {epoch int32, end offset int64}
 
 // dispatch parses a response and sends its parts to their shards. An error closes the connection.
 func (l *link) dispatch(r request, body []byte) error {
-	frame := buffer.NewFrame(body, &l.p.pool)
-	l.p.pool.use(body)
+	frame := l.p.pool.use(body)
 	defer frame.Release()
 	for _, id := range r.forgets {
 		delete(l.sentFetch, id)
@@ -43,9 +42,11 @@ func (l *link) dispatch(r request, body []byte) error {
 	t := &l.parser
 	*t = responseParser{
 		l: l, frame: frame, r: kafka.NewReader(body), receiver: l.receiver.Load(),
-		parts: m.parts, sends: t.sends, shares: t.shares,
+		parts: m.parts, sends: t.sends, shares: t.shares, batches: t.batches,
 	}
-	defer func() { *t = responseParser{sends: reuse.Emptied(t.sends), shares: reuse.Emptied(t.shares)} }()
+	defer func() {
+		*t = responseParser{sends: reuse.Emptied(t.sends), shares: reuse.Emptied(t.shares), batches: t.batches[:0]}
+	}()
 	if err := t.parse(r.correlation); err != nil {
 		t.drop()
 		return err
@@ -83,6 +84,7 @@ type responseParser struct {
 	parts   []responsePart
 	sends   []*shard.FollowAnswers // one per affected shard
 	shares  []*share               // one per log directory that receives records
+	batches []seglog.Batch         // of the partition that is being parsed
 
 	// The receiver, which may be nil, and the parts of the response that it gets.
 	receiver *relay.Receiver[held]
@@ -247,7 +249,7 @@ func (t *responseParser) addPartition(h *shard.Handle, a replica.Answer, records
 	case a.Diverging.Epoch >= 0:
 		result.awaits = true
 	case len(records) > 0:
-		batches, used, err := parse(records, a.Ask.Offset)
+		batches, used, err := parse(t.batches[:0], records, a.Ask.Offset)
 		if err != nil {
 			f.corrupt.Add(1)
 			f.cfg.Events.Emit(CorruptAnswer{Leader: t.l.p.id, Topic: h.Topic, Partition: h.ID.Partition, Err: err})
@@ -255,6 +257,7 @@ func (t *responseParser) addPartition(h *shard.Handle, a replica.Answer, records
 			t.parts = append(t.parts, result)
 			return
 		}
+		t.batches = batches
 		a.Batches, a.Data = batches, t.slice(h.Dir(), records[:used:used])
 		end = batches[len(batches)-1].LastOffset() + 1
 		if used < len(records) {
@@ -309,13 +312,13 @@ func (t *responseParser) releaseShares() {
 func (t *responseParser) queue(a shard.FollowAnswer) {
 	for _, f := range t.sends {
 		if shard.SameShard(f.Parts[0].Handle, a.Handle) {
-			f.Parts = append(f.Parts, a)
+			f.Add(a)
 			return
 		}
 	}
 	home := &t.l.p.spareAnswers
 	f := home.Get()
-	f.Parts = append(f.Parts, a)
+	f.Add(a)
 	f.Home = home
 	t.sends = append(t.sends, f)
 }
@@ -332,7 +335,8 @@ func (t *responseParser) drop() {
 // parse verifies and describes the batches of a response. It omits a truncated batch at the end,
 // but the first batch must be complete. If the first batch begins below asked, the local log end
 // offset, parse also determines where its records end.
-func parse(records []byte, sentFetch int64) (batches []seglog.Batch, used int, err error) {
+func parse(empty []seglog.Batch, records []byte, sentFetch int64) (batches []seglog.Batch, used int, err error) {
+	batches = empty
 	for rest := records; len(rest) > 0 && len(batches) < bound.Of("fetcher.batches", batchesMax, 2, 8); {
 		header, bytes, after, err := batch.Next(rest)
 		if errors.Is(err, batch.ErrPartial) && len(batches) > 0 {

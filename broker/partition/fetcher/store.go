@@ -9,7 +9,6 @@ import (
 	"github.com/moldau/moldau/broker/partition/relay/receive"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"
-	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
@@ -82,8 +81,7 @@ func (t *responseParser) handOver() {
 // deliver applies responses that no longer wait. It runs on the receiver's goroutine.
 func (l *link) deliver(list []receive.Delivery[held]) {
 	body, ends := l.gather(list)
-	frame := buffer.NewFrame(body, &l.p.pool)
-	l.p.pool.use(body)
+	frame := l.p.pool.use(body)
 	defer frame.Release()
 	t := responseParser{l: l, frame: frame}
 	start := 0

@@ -93,7 +93,7 @@ func TestParse(t *testing.T) {
 	one, two := raw(t, 10, 3, "a"), raw(t, 11, 3, "bb")
 	both := append(append([]byte{}, one...), two...)
 	for cut := len(one); cut <= len(both); cut++ {
-		batches, used, err := parse(both[:cut], 0)
+		batches, used, err := parse(nil, both[:cut], 0)
 		want := 1
 		if cut == len(both) {
 			want = 2
@@ -102,7 +102,7 @@ func TestParse(t *testing.T) {
 			t.Fatalf("cut at %d: %d batches, %d bytes, %v", cut, len(batches), used, err)
 		}
 	}
-	if _, _, err := parse(one[:len(one)-1], 0); !errors.Is(err, batch.ErrPartial) {
+	if _, _, err := parse(nil, one[:len(one)-1], 0); !errors.Is(err, batch.ErrPartial) {
 		t.Errorf("half a batch: %v", err)
 	}
 	for i := 17; i < len(both); i++ { // the checksum and the bytes that it covers
@@ -110,7 +110,7 @@ func TestParse(t *testing.T) {
 			continue
 		}
 		both[i] ^= 1
-		if _, _, err := parse(both, 0); err == nil {
+		if _, _, err := parse(nil, both, 0); err == nil {
 			t.Errorf("a flipped bit at %d was not detected", i)
 		}
 		both[i] ^= 1
@@ -122,7 +122,7 @@ func TestParse(t *testing.T) {
 func TestParseMalformedBatchAtTheLogStart(t *testing.T) {
 	b := raw(t, 10, 3, "a")
 	batch.Reframe(b, batch.CodecGzip)
-	if batches, _, err := parse(b, 11); err != nil || batches[0].RecordsEnd != 11 {
+	if batches, _, err := parse(nil, b, 11); err != nil || batches[0].RecordsEnd != 11 {
 		t.Errorf("batches %+v, error %v", batches, err)
 	}
 }

@@ -8,8 +8,9 @@ import (
 
 // deadline is the time at which a waiting request fails with REQUEST_TIMED_OUT.
 type deadline struct {
-	at clock.Mono
-	of waiting
+	at    clock.Mono
+	of    waiting
+	place int // one more than its index in Shard.deadlines, or 0
 }
 
 // waiting is a request that waits for a disk or for other brokers.
@@ -22,22 +23,37 @@ type waiting interface {
 
 // waitAtMost times w out after timeout. A request waits for at least one tick even if the client
 // allows no time, because acknowledgements wait for the disk.
-func (s *Shard) waitAtMost(timeout time.Duration, w waiting) {
-	s.deadlines = append(s.deadlines, deadline{s.now.Mono.Add(max(timeout, tickEvery)), w})
+func (s *Shard) waitAtMost(timeout time.Duration, w waiting, d *deadline) {
+	s.deadlines = append(s.deadlines, d)
+	*d = deadline{s.now.Mono.Add(max(timeout, tickEvery)), w, len(s.deadlines)}
+}
+
+// withdraw forgets a deadline, if it is set.
+func (s *Shard) withdraw(d *deadline) {
+	if d.place == 0 {
+		return
+	}
+	end := len(s.deadlines) - 1
+	last := s.deadlines[end]
+	last.place = d.place
+	s.deadlines[d.place-1] = last
+	s.deadlines[end] = nil
+	s.deadlines = s.deadlines[:end]
+	*d = deadline{}
 }
 
 // expire times out the requests whose deadline has passed.
 func (s *Shard) expire() {
-	kept := s.deadlines[:0]
-	for _, d := range s.deadlines {
-		switch {
+	for i := 0; i < len(s.deadlines); {
+		switch d := s.deadlines[i]; {
 		case d.of.over():
+			s.withdraw(d)
 		case d.at > s.now.Mono:
-			kept = append(kept, d)
+			i++
 		default:
-			d.of.timeOut(s)
+			late := d.of
+			s.withdraw(d)
+			late.timeOut(s)
 		}
 	}
-	clear(s.deadlines[len(kept):])
-	s.deadlines = kept
 }

@@ -36,7 +36,7 @@ func TestBusyShardChecksDeadlines(t *testing.T) {
 	clk := manual.New()
 	s := newShard(0, &Config{Clock: clk, Events: event.Discard{}})
 	l := &late{}
-	s.waitAtMost(time.Second, l)
+	s.waitAtMost(time.Second, l, new(deadline))
 	s.in.Put(&busy{clock: clk, late: l, left: 100})
 	s.run()
 	if at := time.Duration(clk.Mono()); !l.timedOut || at < time.Second {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/partition/replica"
+	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/internal/base/reuse"
 )
 
@@ -53,8 +54,9 @@ const noLeader int32 = -1
 
 // FollowAnswers holds a leader's responses for the replicas of one shard.
 type FollowAnswers struct {
-	Parts []FollowAnswer
-	Home  *reuse.Pool[FollowAnswers] // gets the message back from the shard; may be nil
+	Parts   []FollowAnswer
+	batches []seglog.Batch             // the memory of the parts' Batches
+	Home    *reuse.Pool[FollowAnswers] // gets the message back from the shard; may be nil
 }
 
 // FollowAnswer is a leader's response for one replica.
@@ -63,6 +65,14 @@ type FollowAnswer struct {
 	Answer replica.Answer
 	// Owed reports that a Move with Done must follow.
 	Owed bool
+}
+
+// Add appends a part, with a copy of its Batches.
+func (f *FollowAnswers) Add(part FollowAnswer) {
+	first := len(f.batches)
+	f.batches = append(f.batches, part.Answer.Batches...)
+	part.Answer.Batches = slices.Clip(f.batches[first:])
+	f.Parts = append(f.Parts, part)
 }
 
 // Send sends f to its shard. All parts must have handles of that shard.
@@ -87,6 +97,7 @@ func (f *FollowAnswers) on(s *Shard) {
 		s.execute(p.Handle)
 	}
 	f.Parts = reuse.Emptied(f.Parts)
+	f.batches = reuse.Emptied(f.batches)
 	f.Home.Put(f)
 }
 

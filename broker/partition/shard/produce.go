@@ -23,11 +23,12 @@ type Produce struct {
 	Timeout     time.Duration // after which unfinished parts fail with REQUEST_TIMED_OUT; unused for acks=0
 	Parts       []ProducePart
 	// Done is called once, on the shard's goroutine, when all parts have a result. It must not
-	// block. It may reuse Parts, unless an Admission can still complete after a timeout.
+	// block. It may reuse the message, unless an Admission can still complete after a timeout.
 	Done ProduceDone
 
-	shard *Shard
-	left  int
+	shard    *Shard
+	left     int
+	deadline deadline
 }
 
 // ProduceDone receives a finished Produce.
@@ -67,7 +68,7 @@ func (p *Produce) Send() {
 			p.Parts[i].Data.Release()
 			p.Parts[i].fail(kafka.ErrNotLeaderOrFollower)
 		}
-		p.Done.ProduceDone(p)
+		p.finish()
 	}
 }
 
@@ -107,10 +108,16 @@ func (p *Produce) on(s *Shard) {
 		s.admit(part.Handle, &part.Batch, p.Admission, func(code kafka.ErrorCode) { p.admitted(s, i, code) })
 	}
 	if p.left == 0 {
-		p.Done.ProduceDone(p)
+		p.finish()
 		return
 	}
-	s.waitAtMost(p.Timeout, p)
+	s.waitAtMost(p.Timeout, p, &p.deadline)
+}
+
+// finish returns p to its sender, which may reuse it. So the shard drops its last reference first.
+func (p *Produce) finish() {
+	p.shard.withdraw(&p.deadline)
+	p.Done.ProduceDone(p)
 }
 
 // step passes one part to its state machine.
@@ -172,7 +179,7 @@ func (p *Produce) admitted(s *Shard, i int, code kafka.ErrorCode) {
 	}
 	s.stepping = outer
 	if p.left == 0 && outer != p {
-		p.Done.ProduceDone(p)
+		p.finish()
 	}
 }
 
@@ -187,7 +194,7 @@ func (p *Produce) timeOut(s *Shard) {
 		}
 	}
 	p.left = 0
-	p.Done.ProduceDone(p)
+	p.finish()
 }
 
 // ack finishes one waiting part.
@@ -213,7 +220,7 @@ func (s *Shard) ack(a replica.Ack) {
 	part.explainSealing()
 	part.BaseOffset, part.AppendTime, part.LogStart = a.BaseOffset, a.LogAppendTime, a.LogStart
 	if p.left--; p.left == 0 && s.stepping != p {
-		p.Done.ProduceDone(p)
+		p.finish()
 	}
 }
 

@@ -96,7 +96,7 @@ func (q *Query) on(s *Shard) {
 		h.machine.DeleteRecords(q.Offset, q.token, &s.ready)
 		s.execute(h)
 		if !q.over() {
-			s.waitAtMost(q.Timeout, q)
+			s.waitAtMost(q.Timeout, q, new(deadline))
 		}
 		return
 	}

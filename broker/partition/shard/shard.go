@@ -71,7 +71,7 @@ type Shard struct {
 	ready     replica.Ready
 	stepping  *Produce
 	tokens    tokenTable
-	deadlines []deadline
+	deadlines []*deadline
 	retrying  []*admission // admissions to retry
 	replicas  []*Handle
 	byKey     map[uint64]*Handle // by the key in disk worker completions

@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/batch"
 	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/broker/storage/seglog"
+	"github.com/moldau/moldau/internal/base/reuse"
 )
 
 // adminClientID is the client ID that may write to internal topics, as in Kafka. Tools that migrate
@@ -59,22 +61,11 @@ type produceCall struct {
 	// frames holds one reference to the request's memory for each log directory that has unsent
 	// batches.
 	frames []dirFrame
-
-	// single is inline storage for the common case of a request with one batch, which then needs no
-	// other allocation.
-	single struct {
-		topics [1]produceTopic
-		parts  [1]producePart
-		sends  [inlineShardsMax]*shard.Produce
-		send   shard.Produce
-		batch  [1]shard.ProducePart
-		used   bool
-	}
+	// messages holds those that the call has filled, and then those of earlier calls, for their memory.
+	messages []*shard.Produce
+	filled   int
+	checked  bool // schema validation has a reference to the call
 }
-
-// inlineShardsMax is the maximum number of shards for which a single-batch request needs only one
-// allocation.
-const inlineShardsMax = 8
 
 type dirFrame struct {
 	budget *dirBudget
@@ -115,7 +106,13 @@ func (h *Handler) produce(req *server.Request) (server.Body, bool, error) {
 	if !open {
 		return nil, false, errGoneWaiting
 	}
-	c := &produceCall{h: h, listener: req.Conn.Listener.Name, version: req.Version, flexible: req.Flexible, img: h.cfg.Manager.Image(), elements: n}
+	c := h.produceCalls.Get()
+	c.h = h
+	c.listener = req.Conn.Listener.Name
+	c.version = req.Version
+	c.flexible = req.Flexible
+	c.img = h.cfg.Manager.Image()
+	c.elements = n
 	c.may = h.accessFor(req)
 	c.allocate(topics, parts, h.cfg.Manager.Shards())
 	c.left.Store(1)
@@ -163,16 +160,31 @@ func countProduce(req *server.Request) (topics, parts int, ok bool) {
 
 // allocate reserves space for the counted topics and partitions.
 func (c *produceCall) allocate(topics, parts, shards int) {
-	if topics <= 1 && parts <= 1 {
-		c.topics, c.parts = c.single.topics[:0], c.single.parts[:parts]
-	} else {
-		c.topics, c.parts = make([]produceTopic, 0, topics), make([]producePart, parts)
+	c.topics = slices.Grow(c.topics, topics)
+	c.parts = slices.Grow(c.parts, parts)[:parts]
+	c.sends = slices.Grow(c.sends, shards)[:shards]
+}
+
+// Encoded implements server.Reusable. A call with an error is not reused: after a timeout, a transaction
+// coordinator's late response still refers to its messages.
+func (c *produceCall) Encoded() {
+	if c.checked || c.failed() {
+		return
 	}
-	if shards <= inlineShardsMax {
-		c.sends = c.single.sends[:shards]
-	} else {
-		c.sends = make([]*shard.Produce, shards)
+	for _, m := range c.messages[:c.filled] {
+		*m = shard.Produce{Parts: reuse.Emptied(m.Parts)}
 	}
+	h := c.h
+	*c = produceCall{
+		topics: reuse.Emptied(c.topics), parts: reuse.Emptied(c.parts), sends: c.sends[:0],
+		frames: c.frames, messages: c.messages,
+	}
+	h.produceCalls.Put(c)
+}
+
+// failed reports whether a part has an error.
+func (c *produceCall) failed() bool {
+	return slices.ContainsFunc(c.parts, func(p producePart) bool { return p.code != kafka.ErrNone })
 }
 
 // readAll reads a well-formed request and validates its batches.
@@ -338,16 +350,11 @@ func (c *produceCall) awaitBudget(req *server.Request, budget *dirBudget) bool {
 // sendTo returns the message for a shard.
 func (c *produceCall) sendTo(index int) *shard.Produce {
 	if c.sends[index] == nil {
-		s := &c.single.send
-		if c.single.used {
-			s = &shard.Produce{}
+		if c.filled == len(c.messages) {
+			c.messages = append(c.messages, &shard.Produce{})
 		}
-		c.single.used = true
-		if len(c.parts) == 1 {
-			s.Parts = c.single.batch[:0]
-		} else if free, ok := c.h.freeParts.Get().(*[]shard.ProducePart); ok {
-			s.Parts = *free
-		}
+		s := c.messages[c.filled]
+		c.filled++
 		s.Acks, s.Timeout, s.Done = int8(c.acks), c.timeout, c
 		s.Admission, s.KnowsAbortable = c.transaction, c.version >= 11
 		c.sends[index] = s
@@ -429,11 +436,6 @@ func (c *produceCall) ProduceDone(p *shard.Produce) {
 			c.confirmGap(to, from.Handle.ID)
 		}
 	}
-	if len(c.parts) > 1 && p.Admission == nil {
-		free := p.Parts[:0]
-		p.Parts = nil
-		c.h.freeParts.Put(&free)
-	}
 	c.countDown()
 }
 
@@ -459,17 +461,15 @@ func (c *produceCall) countDown() {
 func (c *produceCall) finish() {
 	c.h.gate.leave(c.elements)
 	c.h.stats.produceDone(c.parts)
-	if c.acks != int16(replica.AcksNone) {
+	switch {
+	case c.acks != int16(replica.AcksNone):
 		c.slot.Complete(c)
-		return
+	case c.failed():
+		c.slot.Disconnect()
+	default:
+		c.slot.Complete(nil)
+		c.Encoded()
 	}
-	for i := range c.parts {
-		if c.parts[i].code != kafka.ErrNone {
-			c.slot.Disconnect()
-			return
-		}
-	}
-	c.slot.Complete(nil)
 }
 
 // AppendTo implements server.Body.

@@ -171,11 +171,10 @@ func (w *walker) tags(known string) {
 
 // knownTag finds the shape of a tag in "tag:shape;tag:shape".
 func knownTag(known string, tag int) (string, bool) {
-	want := strconv.Itoa(tag)
 	for known != "" {
 		number, rest, _ := strings.Cut(known, ":")
 		end := topLevel(rest, ';')
-		if number == want {
+		if n, _ := strconv.Atoi(number); n == tag { // the shapes are constants
 			return rest[:end], true
 		}
 		known = strings.TrimPrefix(rest[end:], ";")

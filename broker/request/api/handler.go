@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -154,10 +153,8 @@ type Handler struct {
 	followerGate gate
 	unpack       *decompressors
 	// budgets has an entry for each log directory.
-	budgets map[*logdir.Dir]*dirBudgets
-	// freeParts holds the part lists of finished Produce messages, as *[]shard.ProducePart.
-	freeParts sync.Pool
-	// The messages that followers cause between fetches.
+	budgets      map[*logdir.Dir]*dirBudgets
+	produceCalls reuse.Pool[produceCall]
 	reports      reuse.Pool[kafka.DurableReport]
 	shardReports reuse.Pool[shard.DurableReports]
 

@@ -37,6 +37,7 @@ type checkedPart struct {
 // submit passes a batch to its shard when schema validation has decided.
 func (c *produceCall) submit(req *server.Request, check *validation.Check, part shard.ProducePart, h batch.Header) {
 	check.Client = schemaapi.Client{ID: string(req.ClientID), Principal: req.Conn.Principal.String(), Host: req.Conn.Host}
+	c.checked = true
 	k := &checkedPart{call: c, check: check, header: h, gaps: &producerOf(req.Conn).Gaps}
 	k.message = shard.Produce{
 		Acks: int8(c.acks), Timeout: c.timeout, Admission: c.transaction, KnowsAbortable: c.version >= 11,

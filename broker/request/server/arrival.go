@@ -82,7 +82,7 @@ func (c *Conn) readBody(declared int) (*buffer.Frame, error) {
 	}
 	budget.own(a)
 	c.trusted = max(c.trusted, min(declared, frameTrustBytesMax))
-	return buffer.NewFrame(buf[:declared], budget), nil
+	return budget.frames.New(buf[:declared], budget), nil
 }
 
 // wholeBuffer waits for the buffer of a frame whose first n bytes are in chunks. The length of the result is

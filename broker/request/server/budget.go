@@ -62,8 +62,9 @@ const (
 // A frame gets its chunks without waiting, and then waits at most once, for its whole buffer. Frames
 // therefore cannot wait for each other in a cycle.
 type Budget struct {
-	clock clock.Clock
-	max   int64
+	clock  clock.Clock
+	max    int64
+	frames buffer.Frames
 
 	mu          sync.Mutex
 	used        int64

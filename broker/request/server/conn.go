@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/broker/storage/buffer"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/preempt"
 	"github.com/moldau/moldau/internal/simhook/bound"
@@ -156,6 +155,7 @@ func (c *Conn) finish(err error) {
 }
 
 func (c *Conn) readLoop() error {
+	var req *Request
 	for fresh := c.Listener.sniffer != nil; ; {
 		c.awaitMute()
 		if fresh {
@@ -172,15 +172,22 @@ func (c *Conn) readLoop() error {
 			frame.Release()
 			return errDrained
 		}
-		if err := c.serveFrame(frame, queued); err != nil {
+		if req == nil {
+			req = new(Request)
+		}
+		*req = Request{Conn: c, Frame: frame}
+		if err := c.serveFrame(req, queued); err != nil {
 			return err
+		}
+		if !req.carriesRecords() {
+			req = nil
 		}
 	}
 }
 
 // serveFrame serves a result of readFrame.
-func (c *Conn) serveFrame(frame *buffer.Frame, queued clock.Mono) error {
-	req := Request{Conn: c, Frame: frame}
+func (c *Conn) serveFrame(req *Request, queued clock.Mono) error {
+	frame := req.Frame
 	defer req.Release()
 	defer c.claim.Hold(0)
 	if c.Raw != nil {
@@ -189,7 +196,7 @@ func (c *Conn) serveFrame(frame *buffer.Frame, queued clock.Mono) error {
 	size := len(frame.Bytes())
 	req.times.started = c.now()
 	req.times.arrived = cmp.Or(queued, req.times.started)
-	if err := c.srv.keys.parseHeader(frame.Bytes(), &req); err != nil {
+	if err := c.srv.keys.parseHeader(frame.Bytes(), req); err != nil {
 		return err
 	}
 	c.used.Store(int64(req.times.started))
@@ -197,10 +204,10 @@ func (c *Conn) serveFrame(frame *buffer.Frame, queued clock.Mono) error {
 		c.greeted.Store(true)
 	}
 	if req.Key == keyDurableReport { // it has no response
-		_, _, err := c.Listener.handler.Serve(&req)
+		_, _, err := c.Listener.handler.Serve(req)
 		return err
 	}
-	c.countRequest(&req, size)
+	c.countRequest(req, size)
 	if c.gone.Load() {
 		return transport.ErrClosed
 	}
@@ -213,7 +220,7 @@ func (c *Conn) serveFrame(frame *buffer.Frame, queued clock.Mono) error {
 		preempt.Allow()
 		req.times.started = c.now()
 	}
-	body, later, err := c.Listener.handler.Serve(&req)
+	body, later, err := c.Listener.handler.Serve(req)
 	c.srv.stats.request(req.kind(), size)
 	if later && req.Key == keyProduce && c.now().Sub(req.times.started) >= yieldAfter {
 		runtime.Gosched()
@@ -222,7 +229,7 @@ func (c *Conn) serveFrame(frame *buffer.Frame, queued clock.Mono) error {
 		return err
 	}
 	req.Release() // the client may be slow to read the response
-	if err := c.respond(&req, body); err != nil || !req.Last {
+	if err := c.respond(req, body); err != nil || !req.Last {
 		return err
 	}
 	return errLast

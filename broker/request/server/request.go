@@ -59,6 +59,12 @@ func (r *Request) Release() {
 	}
 }
 
+// carriesRecords reports whether the request belongs to the steady flow of records. Only those are
+// overwritten by the connection's next request, because their handlers keep no reference to them.
+func (r *Request) carriesRecords() bool {
+	return r.Key == keyProduce || r.Key == int16(kmsg.Fetch) || r.Key == keyDurableReport
+}
+
 // headerError reports a malformed request header. It closes the connection.
 type headerError struct{ text string }
 

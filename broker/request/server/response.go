@@ -13,6 +13,13 @@ type Body interface {
 	AppendTo(dst []byte) []byte
 }
 
+// Reusable is a Body whose memory can serve another request once the response of its Slot is encoded.
+type Reusable interface {
+	Body
+	// Encoded is called at most once, after the last call of AppendTo.
+	Encoded()
+}
+
 // Streamed is a Body that is partly stored in files. The server does not call its AppendTo method.
 type Streamed interface {
 	Body

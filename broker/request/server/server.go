@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/base/reuse"
 	"github.com/moldau/moldau/net/transport"
 )
 
@@ -90,6 +91,7 @@ type Server struct {
 	rejections rejections
 	// gatherBuffers holds the buffers of sendStreamed.
 	gatherBuffers gatherPool
+	slots         reuse.Pool[Slot]
 	// blockedAt is the clock.Mono of the last AcceptBlocked event.
 	blockedAt atomic.Int64
 	// drainDeadline is the clock.Mono at which draining connections are closed, or 0 if none is

@@ -20,7 +20,8 @@ type Slot struct {
 // must be called on the reader goroutine, and only for Produce or on an overlapping connection.
 func (r *Request) Slot() *Slot {
 	c := r.Conn
-	s := &Slot{conn: c, resp: r.response(nil), kind: r.kind(), times: r.times}
+	s := c.srv.slots.Get()
+	*s = Slot{conn: c, resp: r.response(nil), kind: r.kind(), times: r.times}
 	s.times.worked = c.now()
 	c.mu.Lock()
 	c.ring = append(c.ring, s)
@@ -41,6 +42,7 @@ func (r *Request) Slot() *Slot {
 }
 
 // Complete supplies the response. A nil body sends no response (acks=0). Complete never blocks.
+// The slot must not be used afterwards.
 func (s *Slot) Complete(body Body) { s.complete(body, false) }
 
 // Disconnect closes the connection instead of responding.
@@ -97,6 +99,10 @@ func (c *Conn) writeLoop() {
 		c.failed = c.failed || err != nil
 		c.mu.Unlock()
 		c.drained.Broadcast()
+		for _, s := range batch {
+			*s = Slot{}
+			c.srv.slots.Put(s)
+		}
 		clear(batch)
 		if err != nil {
 			c.Close()
@@ -172,6 +178,9 @@ func (c *Conn) add(r response) error {
 		return err
 	default:
 		c.out = r.appendFrame(c.out)
+		if reusable, ok := body.(Reusable); ok {
+			reusable.Encoded()
+		}
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/reuse"
 )
 
 // Frame is the memory of one request. Create it with NewFrame.
@@ -18,6 +19,7 @@ type Frame struct {
 	bytes []byte
 	refs  atomic.Int32
 	home  Home
+	spare *reuse.Pool[Frame] // gets the frame back; may be nil
 }
 
 // Home receives the memory of frames that are no longer referenced. The request memory budget
@@ -30,6 +32,19 @@ type Home interface {
 // is left to the garbage collector.
 func NewFrame(bytes []byte, home Home) *Frame {
 	f := &Frame{bytes: bytes, home: home}
+	f.refs.Store(1)
+	return f
+}
+
+// Frames reuses frames. The zero value is ready.
+type Frames struct{ spare reuse.Pool[Frame] }
+
+// New is like NewFrame, but the frame itself must not be used after its last Release.
+func (fs *Frames) New(bytes []byte, home Home) *Frame {
+	f := fs.spare.Get()
+	f.bytes = bytes
+	f.home = home
+	f.spare = &fs.spare
 	f.refs.Store(1)
 	return f
 }
@@ -49,9 +64,10 @@ func (f *Frame) Release() {
 	n := f.refs.Add(-1)
 	invariant.Check(n >= 0, "frame released too often")
 	if n == 0 && f.home != nil {
-		b := f.bytes
+		b, home := f.bytes, f.home
 		f.bytes = nil
-		f.home.TakeBack(b)
+		f.spare.Put(f)
+		home.TakeBack(b)
 	}
 }
 

@@ -54,7 +54,9 @@ func AppendTxnEntry(dst []byte, t AbortedTxn) []byte {
 // rolls a segment before an offset would overflow it.
 func relative(base, offset int64) int32 {
 	d := offset - base
-	invariant.Check(d >= 0 && d <= math.MaxInt32, "offset %d does not fit an index at %d", offset, base)
+	if d < 0 || d > math.MaxInt32 { // the arguments of a check that passes would be allocated too
+		invariant.Unreachable("offset %d does not fit an index at %d", offset, base)
+	}
 	return int32(d)
 }
 

@@ -96,7 +96,7 @@ func (l *Log) addBatch(ap *Append, b *Batch) {
 	l.tail.push(tailEntry{first: l.next, last: b.LastOffset(), segment: a.Base, position: a.Size, size: b.Size})
 	index, hasIndex, tm, hasTime := a.addIndexed(b, l.cfg.IndexIntervalBytes)
 	if hasIndex {
-		ap.addEntries(index, tm, hasTime)
+		ap.Entries.add(index, tm, hasTime)
 	}
 	l.epochs = l.epochs.Assign(b.LeaderEpoch, l.next)
 	_, _, u.producer.evicted = l.producers.apply(b)
@@ -104,25 +104,6 @@ func (l *Log) addBatch(ap *Append, b *Batch) {
 	u.end = l.next
 	ap.LastOffset, ap.LeaderEpoch = b.LastOffset(), b.LeaderEpoch
 	ap.Transactions = ap.Transactions || b.Transactional || b.Control
-}
-
-// addEntries adds index entries. The entries of a single-batch append share one allocation.
-func (ap *Append) addEntries(index IndexEntry, tm TimeEntry, hasTime bool) {
-	if ap.Index != nil {
-		ap.Index = append(ap.Index, index)
-		if hasTime {
-			ap.Time = append(ap.Time, tm)
-		}
-		return
-	}
-	e := &struct {
-		index [1]IndexEntry
-		time  [1]TimeEntry
-	}{[1]IndexEntry{index}, [1]TimeEntry{tm}}
-	ap.Index = e.index[:]
-	if hasTime {
-		ap.Time = e.time[:]
-	}
 }
 
 // roll closes the active segment and starts a new segment at Next.

@@ -144,10 +144,10 @@ func formatOp(op Op) string {
 			snapshot, err := DecodeSnapshot(a.Roll.Snapshot)
 			s += fmt.Sprintf("\n  roll %d last time %d@%d producers %d %v", a.Roll.Closed, a.Roll.LastTime.Timestamp, a.Roll.LastTime.Offset, len(snapshot), err)
 		}
-		for _, e := range a.Index {
+		for _, e := range a.Entries.Index() {
 			s += fmt.Sprintf("\n  index %d at byte %d", e.Offset, e.Position)
 		}
-		for _, e := range a.Time {
+		for _, e := range a.Entries.Time() {
 			s += fmt.Sprintf("\n  time %d at offset %d", e.Timestamp, e.Offset)
 		}
 		return s

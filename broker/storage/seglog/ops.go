@@ -1,6 +1,8 @@
 package seglog
 
 import (
+	"slices"
+
 	"github.com/moldau/moldau/broker/storage/buffer"
 )
 
@@ -75,10 +77,57 @@ type Append struct {
 	// and its directory entry.
 	Roll *Roll
 
-	// Index and Time are the entries to add to the segment's indexes once the bytes are written. A
-	// batch has at most one of each, and most appends have none.
-	Index []IndexEntry
-	Time  []TimeEntry
+	// Entries are added to the segment's indexes once the bytes are written.
+	Entries Entries
+}
+
+// Entries holds new entries of a segment's indexes. A batch has at most one of each kind. Those of the
+// first batch are stored in place, so that most appends allocate nothing.
+type Entries struct {
+	index          [1]IndexEntry
+	time           [1]TimeEntry
+	indexes, times uint8       // the used lengths of the arrays
+	all            *entryLists // replaces the arrays once they are too short
+}
+
+type entryLists struct {
+	index []IndexEntry
+	time  []TimeEntry
+}
+
+// Index returns the entries of the offset index. The result is valid as long as e.
+func (e *Entries) Index() []IndexEntry {
+	if e.all != nil {
+		return e.all.index
+	}
+	return e.index[:e.indexes]
+}
+
+// Time returns the entries of the time index. The result is valid as long as e.
+func (e *Entries) Time() []TimeEntry {
+	if e.all != nil {
+		return e.all.time
+	}
+	return e.time[:e.times]
+}
+
+func (e *Entries) add(index IndexEntry, tm TimeEntry, hasTime bool) {
+	if e.indexes == 0 {
+		e.index[0] = index
+		e.indexes = 1
+		if hasTime {
+			e.time[0] = tm
+			e.times = 1
+		}
+		return
+	}
+	if e.all == nil {
+		e.all = &entryLists{slices.Clone(e.Index()), slices.Clone(e.Time())}
+	}
+	e.all.index = append(e.all.index, index)
+	if hasTime {
+		e.all.time = append(e.all.time, tm)
+	}
 }
 
 // Roll describes the closing of a segment.

@@ -30,10 +30,10 @@ func write(files []*file, op Op) []*file {
 		files = append(files, &file{base: a.Segment})
 	}
 	f := files[len(files)-1]
-	for _, e := range a.Index {
+	for _, e := range a.Entries.Index() {
 		f.index = AppendIndexEntry(f.index, f.base, e)
 	}
-	for _, e := range a.Time {
+	for _, e := range a.Entries.Time() {
 		f.tm = AppendTimeEntry(f.tm, f.base, e)
 	}
 	f.log = append(f.log, a.Data.Bytes...)

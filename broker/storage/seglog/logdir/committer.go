@@ -43,15 +43,17 @@ type committer struct {
 	writing        *writing
 
 	// Only the committer's goroutine uses the following fields.
-	j             journalWriter
-	needs         uint64 // value of ahead when the turn was taken
-	turnOf        []*item
-	startsPending bool         // log start offsets of the turn are waiting for journal space
-	marks         []*Partition // partitions whose D has no mark yet
-	marksAt       clock.Mono   // when the first of those was queued
-	timer         clock.Timer
-	armed         bool
-	started       atomic.Int64 // monotonic start time of the running sync, 0 for none
+	j                 journalWriter
+	needs             uint64 // value of ahead when the turn was taken
+	turnOf            []*item
+	startsPending     bool         // log start offsets of the turn are waiting for journal space
+	marks             []*Partition // partitions whose D has no mark yet
+	committing        []syncMark   // the marks of the commit in progress
+	direct, journaled []*item      // the results of split, kept for their memory
+	marksAt           clock.Mono   // when the first of those was queued
+	timer             clock.Timer
+	armed             bool
+	started           atomic.Int64 // monotonic start time of the running sync, 0 for none
 }
 
 // commitState is the committer's state for a partition.
@@ -287,7 +289,11 @@ func (c *committer) turn(marksDue bool) error {
 // completions.
 func (c *committer) makeDurable(marksDue bool) error {
 	c.startsPending = false
-	direct, journaled := c.split()
+	direct, journaled := c.split(c.direct[:0], c.journaled[:0])
+	defer func() {
+		c.direct = reuse.Emptied(direct)
+		c.journaled = reuse.Emptied(journaled)
+	}()
 	if len(journaled) == 0 && !(marksDue && len(c.marks) > 0 && !c.j.reservedForCuts()) {
 		if err := c.syncFiles(direct); err != nil {
 			return err
@@ -306,24 +312,28 @@ func (c *committer) makeDurable(marksDue bool) error {
 
 // syncBoth commits through the journal while the files of direct are synced.
 func (c *committer) syncBoth(direct, journaled []*item) error {
-	filesErr := make(chan error, 1)
-	if len(direct) > 0 {
-		go func() {
-			err := ErrOffline
-			defer func() { filesErr <- err }()
-			err = c.syncFiles(direct)
-		}()
-	} else {
-		filesErr <- nil
+	if len(direct) == 0 {
+		return c.commitItems(journaled)
 	}
-	err := c.commit(content{items: journaled}, durable.PromiseCommit)
+	filesErr := make(chan error, 1)
+	go func() {
+		err := ErrOffline
+		defer func() { filesErr <- err }()
+		err = c.syncFiles(direct)
+	}()
+	return cmp.Or(c.commitItems(journaled), <-filesErr)
+}
+
+// commitItems makes items durable through the journal, or without it if it is full.
+func (c *committer) commitItems(items []*item) error {
+	err := c.commit(content{items: items}, durable.PromiseCommit)
 	if err == nil {
 		c.wantRoom(false)
 	}
 	if errors.Is(err, errJournalFull) {
-		err = c.withoutJournal(journaled)
+		return c.withoutJournal(items)
 	}
-	return cmp.Or(err, <-filesErr)
+	return err
 }
 
 // commit writes what to the journal, together with the marks that are waiting.
@@ -341,6 +351,7 @@ func (c *committer) commit(what content, promise durable.Promise) error {
 	for i := range late {
 		c.queueMark(late[i].p)
 	}
+	c.committing = reuse.Emptied(c.committing)
 	c.arm()
 	return err
 }
@@ -394,7 +405,7 @@ func (c *committer) addMarks(what *content) error {
 	if len(c.marks) == 0 || c.j.reservedForCuts() {
 		return nil
 	}
-	marks := make([]syncMark, 0, len(c.marks))
+	marks := c.committing[:0]
 	for _, p := range c.marks {
 		if !p.deleted.Load() {
 			marks = append(marks, syncMark{p: p, s: p.commit.durable})
@@ -407,6 +418,7 @@ func (c *committer) addMarks(what *content) error {
 			return err
 		}
 	}
+	c.committing = marks
 	what.marks = marks
 	c.dropMarks()
 	return nil

@@ -338,7 +338,7 @@ func (p *Partition) account(s *segment, ops []seglog.Op) (flush bool, err error)
 		if takeErr != nil {
 			err = cmp.Or(err, fmt.Errorf("%s-%d: %w", p.topic, p.id.Partition, takeErr))
 		}
-		flush = s.index.Add(ap.Index, ap.Time) || flush
+		flush = s.index.Add(ap.Entries.Index(), ap.Entries.Time()) || flush
 	}
 	s.size.Store(p.lane.active().Size)
 	return flush, err

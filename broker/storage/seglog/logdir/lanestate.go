@@ -44,7 +44,7 @@ func (t *laneState) active() *seglog.Segment { return &t.infos[len(t.infos)-1] }
 func (t *laneState) take(ap *seglog.Append) ([]seglog.AbortedTxn, error) {
 	var aborted []seglog.AbortedTxn
 	rest, next := ap.Data.Bytes, ap.FirstOffset
-	index, times := ap.Index, ap.Time
+	index, times := ap.Entries.Index(), ap.Entries.Time()
 	for len(rest) > 0 {
 		h, bytes, after, err := batch.Next(rest)
 		if err != nil {
@@ -74,7 +74,7 @@ func (t *laneState) take(ap *seglog.Append) ([]seglog.AbortedTxn, error) {
 	if next != ap.LastOffset+1 {
 		return nil, fmt.Errorf("append at offset %d: batches end at %d, not %d", ap.FirstOffset, next, ap.LastOffset+1)
 	}
-	t.countEntries(ap.Index, times)
+	t.countEntries(ap.Entries.Index(), times)
 	t.end = next
 	return aborted, nil
 }

@@ -23,8 +23,8 @@ const (
 // split decides which items have their files synced and which go through the journal. An item with
 // a log start offset is in both lists if its files are synced. A log's first records always go
 // through the journal, because until a mark follows, nothing else would show that the log had
-// records if its directory were removed.
-func (c *committer) split() (direct, journaled []*item) {
+// records if its directory were removed. The items are appended to the empty lists that are passed.
+func (c *committer) split(direct, journaled []*item) ([]*item, []*item) {
 	small, starts, firsts, tails := 0, 0, 0, 0
 	for _, it := range c.turnOf {
 		first := it.p.commit.durable == 0
@@ -50,7 +50,7 @@ func (c *committer) split() (direct, journaled []*item) {
 				direct = append(direct, it)
 			}
 		}
-		return direct, nil
+		return direct, journaled
 	}
 	left := c.j.capacity() - 2*journal.PageBytes
 	for _, it := range c.turnOf {
