@@ -87,9 +87,14 @@ func ClusterScenarios() []Scenario {
 	return out
 }
 
-// Scale multiplies the record count by factor. It keeps at least one record per partition.
+// Scale multiplies the record count by factor. It keeps at least one record per partition, except in a
+// paced load, which reaches each partition before it starts.
 func (s Scenario) Scale(factor float64) Scenario {
-	s.Records = max(int64(float64(s.Records)*factor), int64(s.Partitions))
+	least := int64(s.Partitions)
+	if s.Kind == Paced {
+		least = 1
+	}
+	s.Records = max(int64(float64(s.Records)*factor), least)
 	return s
 }
 
