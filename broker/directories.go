@@ -43,7 +43,7 @@ func (b *Broker) directoryStatus() (status uplink.DirectoryStatus) {
 			if !id.ID.IsZero() {
 				status.Offline = append(status.Offline, id.ID)
 			}
-		case d.Stats().StalledMs > b.cfg.Settings.DiskStall.Milliseconds(), d.Stats().FullMs > 0:
+		case d.CheckStall(b.cfg.Settings.DiskStall), d.Full():
 			status.Stalled = append(status.Stalled, id.ID)
 		}
 	}

@@ -14,6 +14,14 @@ func diskEvents() []Event {
 				"failures](../how-to/recover-from-failures.md).",
 		},
 		{
+			Name:  "log-directory-stalled",
+			Level: "WARN",
+			Meaning: "A log directory has completed no write or sync for `moldau.disk.stall.ms`, or has resumed. " +
+				"The controller moves the leaderships of a stalled directory to other in-sync replicas.",
+			Attrs:  []Attr{{Key: "dir"}, {"stalled", "true when the stall starts, false when it ends"}},
+			Action: "Check the disk and the kernel log. Leaderships return at the next preferred leader election.",
+		},
+		{
 			Name:    "log-directory-writes",
 			Level:   "INFO",
 			Meaning: "A log directory has chosen how it writes. Both ways give the same guarantees, but direct writes need less CPU time.",

@@ -53,7 +53,7 @@ type committer struct {
 	marksAt           clock.Mono   // when the first of those was queued
 	timer             clock.Timer
 	armed             bool
-	started           atomic.Int64 // monotonic start time of the running sync, 0 for none
+	started           atomic.Int64 // monotonic time of the start or the last progress of the turn, 0 for none
 }
 
 // commitState is the committer's state for a partition.
@@ -149,7 +149,11 @@ func (c *committer) handAhead(l *lane, w *writing) {
 
 // finishAhead completes a handAhead: the writes have succeeded or failed.
 func (c *committer) finishAhead() {
+	now := c.d.cfg.Clock.Mono()
 	c.mu.Lock()
+	if c.written < c.needs {
+		restartWait(&c.started, now)
+	}
 	c.written = c.ahead
 	c.mu.Unlock()
 	c.wrote.Broadcast()
@@ -446,6 +450,7 @@ func (c *committer) syncFiles(items []*item) error {
 			return nil
 		}
 		c.d.counters.directSyncs.Add(1)
+		defer c.d.committerProgressed()
 		return c.d.unlessUnlinked(s, c.d.syncSegment(s, durable.PromiseSegment, durable.PromiseSegmentEntry))
 	})
 }

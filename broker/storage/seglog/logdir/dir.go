@@ -60,6 +60,7 @@ type Dir struct {
 	exchanges sync.WaitGroup // running cleaner exchanges; Close waits for them first
 
 	extents       reuse.Pool[Extent]
+	stallLogged   atomic.Bool
 	orderLists    sync.Pool // of *[]Order, between Submit and the append lane
 	boxList       atomic.Pointer[[]*outbox]
 	err           atomic.Pointer[error]

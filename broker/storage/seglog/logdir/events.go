@@ -14,6 +14,18 @@ func (e DirectoryOffline) Attrs() []slog.Attr {
 	return []slog.Attr{slog.String("dir", e.Dir), slog.String("error", e.Err.Error())}
 }
 
+// stallChanged reports that a disk has stalled or recovered.
+type stallChanged struct {
+	Dir     string
+	Stalled bool
+}
+
+func (stallChanged) Kind() string      { return "log-directory-stalled" }
+func (stallChanged) Level() slog.Level { return slog.LevelWarn }
+func (e stallChanged) Attrs() []slog.Attr {
+	return []slog.Attr{slog.String("dir", e.Dir), slog.Bool("stalled", e.Stalled)}
+}
+
 // writesChosen reports whether a log directory bypasses the page cache.
 type writesChosen struct {
 	Dir string

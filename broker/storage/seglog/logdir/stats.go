@@ -36,39 +36,15 @@ type Stats struct {
 	// Folders counts the partition directories that were created or renamed for removal. A caller
 	// that waits for many of them can use it to see that the disk is making progress.
 	Folders uint64
-	// OldestSyncMs is how long the committer's current turn has been running, in ms, or 0 if there
-	// is none.
+	// OldestSyncMs is how long the committer's current turn has completed no sync, in ms, or 0 if there
+	// is no turn.
 	OldestSyncMs int64
 	// FullMs is how long appends or partition creations have been failing for lack of space, in ms.
 	// It is 0 if none has failed within fullFor.
 	FullMs int64
-	// StalledMs is how long the committer's turn or the append lane's current write has been
-	// waiting for the disk, in ms. Above moldau.disk.stall.ms the disk counts as stalled.
+	// StalledMs is how long the committer or the append lane has been waiting for the disk without
+	// progress, in ms. Above moldau.disk.stall.ms the disk counts as stalled.
 	StalledMs int64
-}
-
-// writeWatch detects a hung write without reading the clock for each write. It notices when the
-// append count stops increasing during a turn.
-type writeWatch struct {
-	began atomic.Int64 // monotonic start time of the append lane's turn, 0 for none
-
-	mu      sync.Mutex
-	appends uint64     // append count at the last check
-	moved   clock.Mono // when that count was first seen
-}
-
-// stalled returns how long the lane has written nothing in its current turn.
-func (w *writeWatch) stalled(now clock.Mono, appends uint64) time.Duration {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if appends != w.appends {
-		w.appends, w.moved = appends, now
-	}
-	began := w.began.Load()
-	if began == 0 {
-		return 0
-	}
-	return now.Sub(max(clock.Mono(began), w.moved))
 }
 
 // fullFor is how long a log directory counts as full after the last write that found no space. A
@@ -101,16 +77,6 @@ func (w *spaceWatch) full(now clock.Mono) time.Duration {
 		return 0
 	}
 	return max(now.Sub(w.began), time.Millisecond)
-}
-
-// Stalled returns Stats.StalledMs as a duration. It is cheaper than Stats.
-func (d *Dir) Stalled() time.Duration {
-	now := d.cfg.Clock.Mono()
-	stalled := d.writes.stalled(now, d.counters.appends.Load())
-	if since := d.committer.started.Load(); since != 0 {
-		stalled = max(stalled, now.Sub(clock.Mono(since)))
-	}
-	return stalled
 }
 
 // SyncTimes returns the number of the committer's turns that made records durable, and their total duration.

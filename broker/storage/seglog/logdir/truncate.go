@@ -58,12 +58,12 @@ func (l *lane) cut() {
 		cuts[i].p.cuts.Add(1)
 		cuts[i].p.lane.logged = true
 	}
-	err := durable.Parallel(len(cuts), l.d.cfg.SyncLanes, func(i int) error { return cuts[i].prepare() })
+	err := l.eachCut(cuts, (*cutOp).prepare)
 	if err == nil {
 		cuts = l.awaitReplays(l.failDamaged(cuts))
 	}
 	if err == nil {
-		err = durable.Parallel(len(cuts), l.d.cfg.SyncLanes, func(i int) error { return l.d.writeRestartProducers(&cuts[i]) })
+		err = l.eachCut(cuts, l.d.writeRestartProducers)
 		cuts = l.awaitProducerSpace(cuts)
 	}
 	if len(cuts) == 0 {
@@ -73,7 +73,7 @@ func (l *lane) cut() {
 		err = l.d.committer.call(func(c *committer) error { return c.commitCuts(cuts) })
 	}
 	if err == nil {
-		err = durable.Parallel(len(cuts), l.d.cfg.SyncLanes, func(i int) error { return l.d.cutFiles(&cuts[i]) })
+		err = l.eachCut(cuts, l.d.cutFiles)
 	}
 	if errors.Is(err, errJournalFull) {
 		l.awaitJournal(cuts)

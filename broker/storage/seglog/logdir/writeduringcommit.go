@@ -167,6 +167,7 @@ func (l *lane) writeRuns(w *writing) {
 		}
 		for i := end - runsPerClaim; i < min(end, len(w.runs)); i++ {
 			l.writeRun(&w.runs[i], &bufs)
+			l.d.laneProgressed()
 		}
 		runtime.Gosched()
 	}
