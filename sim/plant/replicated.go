@@ -73,7 +73,7 @@ func replicated() []Plant {
 		{
 			Name: "full-leader-stays", Scenario: "full-leader", By: []string{"liveness"},
 			About: "a full disk is not reported to the controller, so its leaders keep rejecting appends",
-			Edits: []Edit{{"broker/directories.go", "Broker.directoryStatus", ", d.Stats().FullMs > 0:", ":"}},
+			Edits: []Edit{{"broker/directories.go", "Broker.directoryStatus", ", d.Full():", ":"}},
 		},
 		{
 			Name: "lag-without-end", Scenario: "slow-follower", By: []string{"liveness"},
