@@ -23,7 +23,7 @@ type pool struct {
 
 	mu     sync.Mutex
 	cache  buffer.Kept
-	inUse  int64 // bytes of responses, not the capacity of their buffers
+	inUse  int64 // by responses, as pinnedBy counts them
 	pinned map[*logdir.Dir]pinned
 
 	everFull atomic.Bool // a log directory has been full; used only by the simulator
@@ -121,7 +121,7 @@ func (p *pool) get(size int) []byte {
 func (p *pool) use(b []byte) *buffer.Frame {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.inUse += int64(len(b))
+	p.inUse += pinnedBy(b)
 	return p.frames.New(b, p)
 }
 
@@ -129,7 +129,7 @@ func (p *pool) use(b []byte) *buffer.Frame {
 func (p *pool) TakeBack(b []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.inUse -= int64(len(b))
+	p.inUse -= pinnedBy(b)
 	p.cache.Put(b, p.cachedBytesMax())
 }
 
