@@ -214,6 +214,7 @@ type peerNetwork struct {
 	security *Security
 	entropy  clock.Entropy
 	own      *sasl.Memo
+	expected string // replaces the dialed address as the server's identity, unless it is empty
 }
 
 // toBrokers and toControllers return the networks for the inter-broker and controller listeners.
@@ -227,13 +228,20 @@ func (b *Broker) secureTo(to config.Between) transport.Network {
 	return &peerNetwork{Network: b.toNodes, to: to, layer: b.tls, security: b.cfg.Security, entropy: b.cfg.Entropy, own: &b.salted}
 }
 
+// Expecting implements transport.Verifying.
+func (n *peerNetwork) Expecting(address string) transport.Network {
+	pinned := *n
+	pinned.expected = address
+	return &pinned
+}
+
 // Dial connects and authenticates. The timeout applies to each step.
 func (n *peerNetwork) Dial(address string, timeout time.Duration, stop <-chan struct{}) (transport.Conn, error) {
 	c, err := n.Network.Dial(address, timeout, stop)
 	if err != nil {
 		return nil, err
 	}
-	secured, err := n.enter(c, address, max(timeout, time.Second))
+	secured, err := n.enter(c, cmp.Or(n.expected, address), max(timeout, time.Second))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", address, err), c.Close())
 	}

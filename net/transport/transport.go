@@ -40,6 +40,13 @@ type Network interface {
 	Dial(address string, timeout time.Duration, stop <-chan struct{}) (Conn, error)
 }
 
+// Verifying is a Network that checks a server's identity against the address that it dials.
+type Verifying interface {
+	Network
+	// Expecting returns a Network that checks every server against this address instead.
+	Expecting(address string) Network
+}
+
 // Listener accepts connections.
 type Listener interface {
 	// Accept waits for the next connection. After Close it fails with ErrClosed.

@@ -92,9 +92,9 @@ func (s *streamLayer) findDuplicate(p *preamble, remote string) (what claimStatu
 	for _, a := range s.queryAll(addresses, Question{From: s.cfg.Self, To: AnyNode}, 0) {
 		switch {
 		case a.err == nil && a.Self == p.from && a.Incarnation != p.incarnation:
-			return a.status, a.address
+			return a.status, dialed(a.address)
 		case errors.Is(a.err, ErrNoController):
-			what, at = statusStarting, a.address
+			what, at = statusStarting, dialed(a.address)
 		case a.err != nil || a.Self != p.from:
 			s.forgetClaimant(p.from, a.address)
 		}
@@ -106,9 +106,9 @@ func (s *streamLayer) findDuplicate(p *preamble, remote string) (what claimStatu
 func (s *streamLayer) noteClaimant(p *preamble, remote string) (before []string) {
 	here := []string{p.address}
 	host, _, errRemote := net.SplitHostPort(remote)
-	_, port, errPort := net.SplitHostPort(p.address)
-	if errRemote == nil && errPort == nil {
-		here = append(here, net.JoinHostPort(host, port))
+	name, port, errPort := net.SplitHostPort(p.address)
+	if errRemote == nil && errPort == nil && host != name {
+		here = append(here, p.address+sourceSeparator+net.JoinHostPort(host, port))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -431,7 +431,7 @@ func (s *streamLayer) queryAll(addresses []string, q Question, grace time.Durati
 	responses := make(chan queryResult, len(addresses))
 	for _, address := range addresses {
 		go func() {
-			a, err := Ask(s.cfg.Network, address, cmp.Or(s.cfg.Silence, s.cfg.Timeout), s.stop, q)
+			a, err := Ask(s.networkTo(address), dialed(address), cmp.Or(s.cfg.Silence, s.cfg.Timeout), s.stop, q)
 			responses <- queryResult{a, address, err}
 		}()
 	}

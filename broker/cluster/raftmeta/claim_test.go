@@ -95,11 +95,29 @@ func TestDuplicateHasNoVote(t *testing.T) {
 	}
 }
 
+// certified is a network whose servers have certificates for the voters' names only.
+type certified struct {
+	transport.Network
+	expected string
+}
+
+func (n certified) Expecting(address string) transport.Network { return certified{n.Network, address} }
+
+func (n certified) Dial(address string, timeout time.Duration, stop <-chan struct{}) (transport.Conn, error) {
+	for node := int32(1); node <= 3; node++ {
+		if names, _ := peerAddress(peer(node)); names[0] == cmp.Or(n.expected, address) {
+			return n.Network.Dial(address, timeout, stop)
+		}
+	}
+	return nil, errors.New("bad certificate")
+}
+
 // TestCopyHoldsTheID starts a copy under the original's name while the original is down. The
-// original must find the copy, although all other voters know both by one name.
+// original must find the copy, although all other voters know both by one name, and no certificate has
+// the copy's address.
 func TestCopyHoldsTheID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t)
+		q := newQuorum(t, func(tr *TransportConfig) { tr.Network = certified{Network: tr.Network} })
 		leader, _ := q.elected(t, 0, 1, 2)
 		copied, other := others(leader)[0], others(leader)[1]
 		name, _ := peerAddress(peer(int32(copied + 1)))
