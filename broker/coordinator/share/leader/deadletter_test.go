@@ -119,3 +119,20 @@ func TestDefaultCopiesWaitForClusterLevel(t *testing.T) {
 		w.wantLetters(bare(0), letter(`"1"`, 1, 1, rejected), bare(2))
 	})
 }
+
+// A topic rejects a batch that exceeds a segment, whatever its max.message.bytes.
+func TestDeadLetterFitsSegment(t *testing.T) {
+	group := config.Map{
+		"errors.deadletterqueue.topic.name": "dlq.a", "errors.deadletterqueue.copy.record.enable": "true",
+	}
+	run(t, group, func(w *world) {
+		w.createTopic("dlq.a", 2)
+		topic := config.Map{deadLetterProperty: "true", "internal.segment.bytes": "1000"}
+		w.configure(metaimage.ResourceTopic, "dlq.a", topic)
+		a := w.open("a")
+		w.produce(strings.Repeat("v", 1000))
+		w.wantFetch(a, "0-0#1")
+		w.wantAck(a, acks(0, window.Reject), kafka.ErrNone)
+		w.wantLetters(letter(`""`, 0, 1, rejected+" The record was too large to copy.") + topicID + stamp)
+	})
+}
