@@ -34,7 +34,9 @@ func shares() []Plant {
 		{
 			Name: "share-locks-never-expire", Scenario: "shares", Conditions: "faults=none", By: []string{"deadlines"},
 			About: "a record that a consumer has forgotten stays locked",
-			Edits: []Edit{{window + "acquire.go", "acquisition.take", "a.now.Mono.Add(a.rules.LockDuration)", "a.now.Mono.Add(1000*a.rules.LockDuration)"}},
+			Edits: []Edit{{
+				window + "window.go", "Rules.Lock", "return r.LockDuration", "return 1000 * r.LockDuration",
+			}},
 		},
 		{
 			Name: "share-state-not-rewound", Scenario: "everything", Conditions: "features=none,share-groups,unclean-elections faults=none", Duration: 20 * time.Second, By: by,
