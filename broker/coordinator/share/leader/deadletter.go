@@ -95,17 +95,29 @@ func (p *partition) forwardSome(set *settings, letters []window.DeadLetter) (las
 	if err != nil {
 		return 0, 0, err
 	}
-	b := letterBatch{p: p, letters: letters, copies: p.copies(set), limit: limit, now: p.s.cfg.Clock.Wall()}
-	b.builder = batch.NewBuilder(batch.BuilderOptions{})
-	if err := b.fill(); err != nil || b.builder.Count() == 0 {
-		return b.last, 0, err
+	b := letterBatch{p: p, letters: letters, copies: p.copies(set), limit: limit, fillTo: limit}
+	for {
+		b.builder, b.now, b.last, b.full = batch.NewBuilder(batch.BuilderOptions{}), p.s.cfg.Clock.Wall(), 0, false
+		if err := b.fill(); err != nil || b.builder.Count() == 0 {
+			return b.last, 0, err
+		}
+		written = int64(b.builder.Count())
+		raw, err := b.builder.Build(nil)
+		if err != nil {
+			return 0, 0, err
+		}
+		err = p.s.produce(topic, p.key.Partition%int32(topic.NumPartitions()), raw)
+		// The topic's leader can have lower limits than this broker, and also limits a batch to a segment.
+		isTooLarge := errors.Is(err, kafka.ErrMessageTooLarge) || errors.Is(err, kafka.ErrRecordListTooLarge)
+		switch {
+		case isTooLarge && written > 1:
+			b.fillTo = len(raw) / 2
+		case isTooLarge && len(raw) <= b.limit:
+			b.limit = len(raw) - 1
+		default:
+			return b.last, written, err
+		}
 	}
-	written = int64(b.builder.Count())
-	raw, err := b.builder.Build(nil)
-	if err != nil {
-		return 0, 0, err
-	}
-	return b.last, written, p.s.produce(topic, p.key.Partition%int32(topic.NumPartitions()), raw)
 }
 
 // produce appends a batch to a partition and waits for all in-sync replicas.
@@ -136,7 +148,8 @@ type letterBatch struct {
 	p       *partition
 	letters []window.DeadLetter
 	copies  bool
-	limit   int
+	limit   int // the size of a batch with one copy
+	fillTo  int // the size of a batch with several letters
 	now     int64
 
 	builder *batch.Builder
@@ -234,7 +247,7 @@ func (b *letterBatch) add(r *batch.Record) {
 			letter.Headers = append(letter.Headers, letterHeader(shareapi.DeadLetterTimestamp, stamp))
 		}
 	}
-	if b.builder.Count() > 0 && b.builder.SizeWith(letter) > b.limit {
+	if b.builder.Count() > 0 && b.builder.SizeWith(letter) > b.fillTo {
 		b.full, b.last = true, r.Offset-1
 		return
 	}

@@ -120,19 +120,20 @@ func TestDefaultCopiesWaitForClusterLevel(t *testing.T) {
 	})
 }
 
-// A topic rejects a batch that exceeds a segment, whatever its max.message.bytes.
-func TestDeadLetterFitsSegment(t *testing.T) {
+// The leader of the topic can reject a batch that this broker's settings allow.
+func TestDeadLettersFitLeadersLimit(t *testing.T) {
 	group := config.Map{
 		"errors.deadletterqueue.topic.name": "dlq.a", "errors.deadletterqueue.copy.record.enable": "true",
 	}
 	run(t, group, func(w *world) {
 		w.createTopic("dlq.a", 2)
-		topic := config.Map{deadLetterProperty: "true", "internal.segment.bytes": "1000"}
-		w.configure(metaimage.ResourceTopic, "dlq.a", topic)
+		w.configure(metaimage.ResourceTopic, "dlq.a", config.Map{deadLetterProperty: "true"})
+		w.batchBytesMax = 1000
 		a := w.open("a")
-		w.produce(strings.Repeat("v", 1000))
-		w.wantFetch(a, "0-0#1")
-		w.wantAck(a, acks(0, window.Reject), kafka.ErrNone)
-		w.wantLetters(letter(`""`, 0, 1, rejected+" The record was too large to copy.") + topicID + stamp)
+		w.produce(strings.Repeat("v", 1000), strings.Repeat("v", 600), strings.Repeat("v", 600))
+		w.wantFetch(a, "0-2#1")
+		w.wantAck(a, acks(0, window.Reject, window.Reject, window.Reject), kafka.ErrNone)
+		w.wantLetters(letter(`""`, 0, 1, rejected+" The record was too large to copy.")+topicID+stamp,
+			letter(`"vvvvvvvvvv"`, 1, 1, rejected), letter(`"vvvvvvvvvv"`, 2, 1, rejected))
 	})
 }

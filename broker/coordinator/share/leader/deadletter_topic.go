@@ -67,7 +67,7 @@ func (p *partition) deadLetterTopic(set *settings) (*metaimage.Topic, int, error
 	if !c.DeadLetterQueue {
 		return nil, 0, errors.New("the topic does not accept dead letters: set " + deadLetterProperty + "=true on it")
 	}
-	return topic, min(c.MaxMessageBytes, int(c.SegmentBytes)), nil
+	return topic, c.MaxMessageBytes, nil
 }
 
 // createDeadLetterTopic creates the topic. A topic that a group names has the broker's defaults.

@@ -47,6 +47,8 @@ type world struct {
 	reportedEnd int64 // the log end offset of jobs in responses, or -1 for an error
 	events      []event.Event
 	letters     []string // the records that broker 2 has received
+
+	batchBytesMax int // of broker 2, or 0
 }
 
 // run runs a test in virtual time. The group starts at the earliest offset, unless its properties
@@ -192,6 +194,9 @@ func (w *world) Send(_ int32, req kmsg.Request, done func(kmsg.Response)) {
 	case req.Key() == int16(kmsg.OffsetForLeaderEpoch):
 		partition := kmsg.OffsetForLeaderEpochResponseTopicPartition{EndOffset: w.reportedEnd}
 		done(&kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{{Topic: "jobs", Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{partition}}}})
+	case ok && w.batchBytesMax > 0 && len(produce.Topics[0].Partitions[0].Records) > w.batchBytesMax:
+		rejection := []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(kafka.ErrRecordListTooLarge)}}
+		done(&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: rejection}}})
 	case ok:
 		raw := produce.Topics[0].Partitions[0].Records
 		h, _ := batch.ParseHeader(raw)
