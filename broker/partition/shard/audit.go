@@ -64,9 +64,11 @@ func (s *Shard) auditTurn() {
 		h.auditWatches()
 	}
 	for _, w := range s.tokens.refs {
-		invariant.Expect(w.produce == nil && w.query == nil || slices.ContainsFunc(s.deadlines, func(d *deadline) bool {
+		timed := func(d *deadline) bool {
 			return (d.of == w.produce || d.of == w.query) && d.at >= s.now.Mono.Add(-2*tickEvery)
-		}), "shard: a request waits beyond its timeout")
+		}
+		invariant.Expect(w == ref{} || slices.ContainsFunc(s.deadlines, timed),
+			"shard: a request waits beyond its timeout")
 	}
 }
 

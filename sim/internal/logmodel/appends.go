@@ -135,7 +135,9 @@ func (e *episode) checkPlacement(l *log, s seglog.Segment, batches []*entry, ap 
 		}
 		s.Size, s.SinceIndex = s.Size+int64(len(b.raw)), s.SinceIndex+int64(len(b.raw))
 	}
-	e.require(slices.Equal(ap.Entries.Index(), index), "%v: the append at offset %d has the index entries %v, not %v", l, ap.FirstOffset, ap.Entries.Index(), index)
+	got := ap.Entries.Index()
+	e.require(slices.Equal(got, index),
+		"%v: the append at offset %d has the index entries %v, not %v", l, ap.FirstOffset, got, index)
 }
 
 // drawBatch returns a valid next batch of the log.
