@@ -84,6 +84,7 @@ func (f *fetch) scanLog(pt *part, plan seglog.ReadPlan, wanted []window.Range, r
 		err = sc.voidAborted(pt.answer.Remote != nil)
 	}
 	if err == nil {
+		sc.noteEnd()
 		sc.reader.replaceExtent(sc.positions[len(sc.positions)-1])
 		err = sc.unseal()
 	}
@@ -309,6 +310,19 @@ func (sc *scan) run(wanted []window.Range) error {
 		}
 	}
 	return nil
+}
+
+// noteEnd tells the log where the next scan will probably begin, if the scan has already read that batch's header.
+func (sc *scan) noteEnd() {
+	n := len(sc.found.Batches)
+	end := sc.positions[n]
+	next, err := batch.ParseHeader(sc.reader.buf[end:])
+	if n == 0 || err != nil {
+		return
+	}
+	if next.BaseOffset == sc.found.Batches[n-1].Last+1 {
+		sc.reader.ext.StopsAt(end, next.BaseOffset)
+	}
 }
 
 // unseal decrypts the scanned batches and updates their positions. It precedes the acquisition, so

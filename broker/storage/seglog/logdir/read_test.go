@@ -101,6 +101,24 @@ func TestReadsGoOn(t *testing.T) {
 	}
 }
 
+// A reader that uses only the first batch of an extent continues without a search.
+func TestReadGoesOnWithinAnExtent(t *testing.T) {
+	w, l := filledLog(t)
+	e, err := l.p.Read(unknownPlan(0, l.log.Next(), 1<<20, true))
+	if err != nil {
+		t.Fatal(err)
+	}
+	size, next := int64(len(l.history[0].data)), l.history[0].last+1
+	e.StopsAt(size, next)
+	if at := l.p.ends.find(e.s, next, e.cuts); size == e.Len || at != (seglog.Position{Byte: size}) {
+		t.Errorf("offset %d is expected at %v, after %d of %d bytes", next, at, size, e.Len)
+	}
+	e.Release()
+	if err := w.d.Close(false, 0); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestReadOfAWrongHeader checks that a batch with a corrupt offset beyond the readable range is
 // reported as corruption, not as the end of the log. The same holds for a length beyond the
 // segment. No checksum covers either field.

@@ -29,7 +29,20 @@ func (r *readEnds) slot(offset int64) *atomic.Pointer[readEnd] {
 // note records where a read ended.
 func (r *readEnds) note(e *Extent) {
 	if e.Len > 0 && e.Next >= 0 {
-		r.slot(e.Next).Store(&readEnd{next: e.Next, at: seglog.Position{Segment: e.s.base, Byte: e.Off + e.Len}, s: e.s, cuts: e.cuts})
+		r.noteAt(e, e.Len, e.Next)
+	}
+}
+
+func (r *readEnds) noteAt(e *Extent, n, next int64) {
+	at := seglog.Position{Segment: e.s.base, Byte: e.Off + n}
+	r.slot(next).Store(&readEnd{next: next, at: at, s: e.s, cuts: e.cuts})
+}
+
+// StopsAt records that the reader uses only the first n bytes, and that the batch after them begins at the
+// offset next. A read from there needs no search. The extent must still be as Read returned it.
+func (e *Extent) StopsAt(n, next int64) {
+	if e.s != nil {
+		e.s.p.ends.noteAt(e, n, next)
 	}
 }
 
