@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 )
@@ -114,9 +115,10 @@ func TestStatusShowsTheVerificationOfAUser(t *testing.T) {
 	c := source.single(backedUp()...)
 	c.createTopic("t", 1, "retention.ms=-1")
 	point := c.backUp(backupapi.Now{})
-	before := c.backupStatus()
+	before := c.backupStatus() // a requested backup verifies the automatic first one, if that is complete
+	c.eventually("a later time", func() bool { return sysclock.New().Wall() > before.VerifiedMs })
 	c.verifyBackup(point)
-	if after := c.backupStatus(); before.VerifiedMs != 0 || after.VerifiedMs == 0 {
+	if after := c.backupStatus(); after.VerifiedMs <= before.VerifiedMs {
 		t.Errorf("the status was %+v, and is %+v", before, after)
 	}
 }
