@@ -64,31 +64,11 @@ type ShareGroup struct {
 	// DeadLetterDefault is true if the dead letters go to the default topic of their source.
 	DeadLetterDefault    bool
 	DeadLetterTopic      string // empty if the group names no dead-letter topic
-	DeadLetterCopies     Copies
+	DeadLetterCopyRecord bool
 	DeadLetterAutoCreate bool   // errors.deadletterqueue.auto.create.topics.enable
 	DeadLetterPrefix     string // errors.deadletterqueue.topic.name.prefix
-}
-
-// Copies says whether dead letters contain their records.
-type Copies int8
-
-// The values of Copies.
-const (
-	CopiesNever Copies = iota
-	CopiesAlways
-	// CopiesIfGuarded copies a record only if nobody can read the copy without access to the source.
-	CopiesIfGuarded
-)
-
-func (r groupReader) copies(defaultTopic bool) Copies {
-	const name = "errors.deadletterqueue.copy.record.enable"
-	switch {
-	case r.value(name).Bool:
-		return CopiesAlways
-	case defaultTopic && !r.isExplicit(name):
-		return CopiesIfGuarded
-	}
-	return CopiesNever
+	// DeadLetterCopyUndecided is true if the default topic applies, and no setting says whether it gets copies.
+	DeadLetterCopyUndecided bool
 }
 
 // isExplicit reports whether a group property is set, on the group or through its synonym.
@@ -117,6 +97,7 @@ func ResolveGroup(l Layers) Group {
 	named := r.isExplicit(deadLetterTopicName)
 	defaultLetters := !named && r.broker("moldau.share.dead.letters.enable").Bool
 	create := l.effective(table.byBroker["errors.deadletterqueue.auto.create.topics.enable"])
+	const copyRecord = "errors.deadletterqueue.copy.record.enable"
 	lockMax := l.effective(table.byBroker["group.share.max.record.lock.duration.ms"])
 	return Group{
 		Consumer: ConsumerGroup{
@@ -144,7 +125,8 @@ func ResolveGroup(l Layers) Group {
 			LockIsExplicit:          r.isExplicit("share.record.lock.duration.ms") || lockMax.origin != OriginDefault,
 			DeadLetterDefault:       defaultLetters,
 			DeadLetterTopic:         r.value(deadLetterTopicName).Text,
-			DeadLetterCopies:        r.copies(defaultLetters),
+			DeadLetterCopyRecord:    r.value(copyRecord).Bool,
+			DeadLetterCopyUndecided: defaultLetters && !r.isExplicit(copyRecord),
 			DeadLetterAutoCreate:    create.Bool || (defaultLetters && create.origin == OriginDefault),
 			DeadLetterPrefix:        r.broker("errors.deadletterqueue.topic.name.prefix").Text,
 		},

@@ -18,7 +18,7 @@ func diskEvents() []Event {
 			Level: "WARN",
 			Meaning: "A log directory has completed no write or sync for `moldau.disk.stall.ms`, or has resumed. " +
 				"The controller moves the leaderships of a stalled directory to other in-sync replicas.",
-			Attrs:  []Attr{{Key: "dir"}, {"stalled", "true when the stall starts, false when it ends"}},
+			Attrs: []Attr{{Key: "dir"}, {"stalled", "true when the stall starts, false when it ends"}},
 			Action: "Check the disk and the kernel log, unless the process or its machine was paused. " +
 				"Leaderships return at the next preferred leader election.",
 		},

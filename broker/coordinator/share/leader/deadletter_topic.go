@@ -29,8 +29,8 @@ const letterOverhead = 64 << 10
 // copies reports whether the partition's dead letters contain their records. The ACLs and masks of a source
 // guard its default topic, but only if that topic has the source's whole name, and not on version 0.5.0.
 func (p *partition) copies(set *settings) bool {
-	if set.DeadLetterCopies != config.CopiesIfGuarded {
-		return set.DeadLetterCopies == config.CopiesAlways
+	if !set.DeadLetterCopyUndecided {
+		return set.DeadLetterCopyRecord
 	}
 	source, _ := shareapi.DeadLetterSource(p.deadLetterName(set))
 	return source == p.topic && p.s.cfg.Manager.Image().Level() >= clusterlevel.Version06
