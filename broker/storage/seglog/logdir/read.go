@@ -101,6 +101,7 @@ func (p *Partition) read(segs []*segment, plan seglog.ReadPlan) (*Extent, error)
 	searches := plan.Start.Segment < 0 || segs[i].cleaned
 	if searches {
 		plan.Start = p.ends.find(segs[i], plan.From, cuts)
+		p.ends.shorten(&plan, segs[i], cuts)
 	}
 	for ; i < len(segs) && segs[i].base < plan.UpTo; i++ {
 		e, found, err := p.readSegment(segs[i], &plan)

@@ -104,15 +104,24 @@ func TestReadsGoOn(t *testing.T) {
 // A reader that uses only the first batch of an extent continues without a search.
 func TestReadGoesOnWithinAnExtent(t *testing.T) {
 	w, l := filledLog(t)
-	e, err := l.p.Read(unknownPlan(0, l.log.Next(), 1<<20, true))
+	size, next := int64(len(l.history[0].data)), l.history[0].last+1
+	limit := len(l.history[0].data) + len(l.history[1].data) + len(l.history[2].data) + len(l.history[3].data)
+	e, err := l.p.Read(unknownPlan(0, l.log.Next(), limit, true))
 	if err != nil {
 		t.Fatal(err)
 	}
-	size, next := int64(len(l.history[0].data)), l.history[0].last+1
 	e.StopsAt(size, next)
 	if at := l.p.ends.find(e.s, next, e.cuts); size == e.Len || at != (seglog.Position{Byte: size}) {
 		t.Errorf("offset %d is expected at %v, after %d of %d bytes", next, at, size, e.Len)
 	}
+	rest, err := l.p.Read(unknownPlan(next, l.log.Next(), limit, true))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if rest.Off != size || rest.Len != e.Len-size || rest.Next != e.Next {
+		t.Errorf("the next read has %d bytes at %d, up to offset %d", rest.Len, rest.Off, rest.Next)
+	}
+	rest.Release()
 	e.Release()
 	if err := w.d.Close(false, 0); err != nil {
 		t.Fatal(err)

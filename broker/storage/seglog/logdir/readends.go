@@ -19,6 +19,8 @@ type readEnd struct {
 	at   seglog.Position
 	s    *segment
 	cuts int64 // the partition's truncation count; a later truncation invalidates the position
+	// The size and the end offset of the rest of an extent whose reader has stopped early, or 0.
+	unusedBytes, unusedUpTo int64
 }
 
 func (r *readEnds) slot(offset int64) *atomic.Pointer[readEnd] {
@@ -35,7 +37,12 @@ func (r *readEnds) note(e *Extent) {
 
 func (r *readEnds) noteAt(e *Extent, n, next int64) {
 	at := seglog.Position{Segment: e.s.base, Byte: e.Off + n}
-	r.slot(next).Store(&readEnd{next: next, at: at, s: e.s, cuts: e.cuts})
+	end := &readEnd{next: next, at: at, s: e.s, cuts: e.cuts}
+	if e.Next > next {
+		end.unusedBytes = e.Len - n
+		end.unusedUpTo = e.Next
+	}
+	r.slot(next).Store(end)
 }
 
 // StopsAt records that the reader uses only the first n bytes, and that the batch after them begins at the
@@ -60,4 +67,17 @@ func (r *readEnds) find(s *segment, offset, cuts int64) seglog.Position {
 		return end.at
 	}
 	return seglog.Unknown()
+}
+
+// shorten ends a read where the extent of the preceding read ended, which needs no search either. It keeps
+// at least half of the bytes that the plan allows.
+func (r *readEnds) shorten(plan *seglog.ReadPlan, s *segment, cuts int64) {
+	end := r.slot(plan.From).Load()
+	if end == nil || end.next != plan.From || end.s != s || end.cuts != cuts {
+		return
+	}
+	if end.unusedBytes > int64(plan.MaxBytes/2) && end.unusedUpTo < plan.UpTo {
+		plan.UpTo = end.unusedUpTo
+		plan.End = seglog.Position{Segment: s.base, Byte: end.at.Byte + end.unusedBytes}
+	}
 }
