@@ -14,7 +14,7 @@ import (
 )
 
 // TestPostgresToIceberg runs the connectors of docs/how-to/replicate-postgresql-to-iceberg.md with two
-// tasks. Iceberg's Java reader must see exactly the source table after changes, kills and a compaction.
+// tasks. Iceberg's Java reader must see exactly the source table after changes, kills and a competing compaction.
 func TestPostgresToIceberg(t *testing.T) {
 	peer.Heavy(t)
 	t.Setenv("PGPASSWORD", "unused")
@@ -65,7 +65,9 @@ func TestPostgresToIceberg(t *testing.T) {
 		}
 		worker = start()
 	}
-	java.Run(t, "commit shop.orders")
+	if _, err := java.Try("commit shop.orders"); err == nil {
+		t.Error("Java has committed a copy of rows that the sink has deleted since")
+	}
 	sql(`ALTER TABLE orders ADD COLUMN note text; UPDATE orders SET note = 'note ' || id WHERE id % 5 = 0`)
 	expect()
 }

@@ -1,6 +1,7 @@
 import java.util.*;
 import org.apache.iceberg.*;
 import org.apache.iceberg.catalog.TableIdentifier;
+import org.apache.iceberg.data.GenericRecord;
 import org.apache.iceberg.data.IcebergGenerics;
 import org.apache.iceberg.data.InternalRecordWrapper;
 import org.apache.iceberg.data.Record;
@@ -39,6 +40,8 @@ public class Engine {
       case "branch": table.manageSnapshots().createBranch(argument).commit(); break;
       case "partition": table.updateSpec().addField(argument).commit(); break;
       case "compact": pending = compact(table, !argument.equals("new-sequence")); break;
+      case "delete": delete(table, Long.parseLong(argument)); break;
+      case "manifests": table.rewriteManifests().clusterBy(file -> 0).commit(); break;
       case "commit": pending.commit(); break;
       default: throw new IllegalArgumentException(verb);
     }
@@ -73,6 +76,18 @@ public class Engine {
       }
     }
     return paths;
+  }
+
+  /** Commits an equality delete for a value of the column id in an unpartitioned table. */
+  static void delete(Table table, long id) throws Exception {
+    var key = table.schema().select("id");
+    var file = table.io().newOutputFile(table.location() + "/data/" + UUID.randomUUID() + ".parquet");
+    var writer = Parquet.writeDeletes(file).forTable(table).rowSchema(key).createWriterFunc(GenericParquetWriter::create)
+        .equalityFieldIds(key.findField("id").fieldId()).<Record>buildEqualityWriter();
+    try (writer) {
+      writer.write(GenericRecord.create(key).copy("id", id));
+    }
+    table.newRowDelta().addDeletes(writer.toDeleteFile()).commit();
   }
 
   /** Writes one file for each partition, and returns the uncommitted replacement of all data files. */

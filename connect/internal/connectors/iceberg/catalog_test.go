@@ -41,7 +41,7 @@ func configFor(catalogURL, s3URL string) conntest.Config {
 		" iceberg.tables.auto-create-enabled=true iceberg.tables.evolve-schema-enabled=true iceberg.control.commit.interval-ms=0")
 }
 
-func TestCatalog(t *testing.T) {
+func newLake(t *testing.T) *lake {
 	peer.Heavy(t)
 	readers := exec.Command(peer.Program(t, "/usr/local/lib/pyiceberg/bin/python"), "testdata/readers.py")
 	catalog, minio := sdktest.IcebergCatalog(t), sdktest.MinIO(t)
@@ -57,6 +57,11 @@ func TestCatalog(t *testing.T) {
 	must(t, readers.Start())
 	t.Cleanup(func() { _ = in.Close(); _ = readers.Wait() })
 	l.ask, l.results = in, bufio.NewReader(out)
+	return l
+}
+
+func TestCatalog(t *testing.T) {
+	l := newLake(t)
 	for _, c := range []struct {
 		name string
 		test func(*testing.T)
@@ -66,6 +71,8 @@ func TestCatalog(t *testing.T) {
 		{"upsertKills", l.upsertKills}, {"upsertZombies", l.upsertZombies}, {"upsertKeys", l.upsertKeys}, {"truncates", l.truncates},
 		{"distinctKeys", l.distinctKeys}, {"forkedExpiry", l.forkedExpiry},
 		{"compaction", l.compaction}, {"expiry", l.expiry}, {"signed", l.signed}, {"azure", l.azure}, {"google", l.google},
+		{"crashes", l.crashes}, {"conversion", l.conversion}, {"outsideWriters", l.outsideWriters},
+		{"foreignFiles", l.foreignFiles}, {"copiedTypes", l.copiedTypes},
 	} {
 		t.Run(c.name, c.test)
 	}
@@ -81,6 +88,11 @@ func (l *lake) bench(t *testing.T, properties string) *sdktest.Bench {
 	b := sdktest.New(t, Sink(), l.With(properties))
 	b.Strict = true
 	return b
+}
+
+func (l *lake) open(t *testing.T, properties string) *sink {
+	t.Helper()
+	return conntest.OpenSink(t, Sink(), l.With(properties)).(*sink)
 }
 
 // expect compares the result of a Python expression with a value.
@@ -170,6 +182,20 @@ func (l *lake) partitions(t *testing.T) {
 			must(t, b.TryPut(batch))
 		}
 		l.expect(t, "len((t := table('db."+name+"')).current_snapshot().manifests(t.io))", 2)
+		l.expect(t, "misplaced('db."+name+"')", 0)
+		l.expectCount(t, name, len(want))
+		l.expectRows(t, name, "true", want)
+
+		// Position deletes and copied rows are in the partitions of their data files.
+		again := slices.Clone(records)
+		upserter := l.open(t, upserting+"iceberg.tables.default-id-columns=id iceberg.tables=db."+name)
+		l.expect(t, "set_property('db."+name+"', 'write.target-file-size-bytes', '1000')", nil)
+		for j := range again {
+			again[j].Offset += int64(len(records))
+		}
+		settle(t, upserter, again)
+		l.expect(t, "(s := table('db."+name+"').current_snapshot().summary).operation.value, s['total-records']",
+			[]string{"replace", "30"})
 		l.expect(t, "misplaced('db."+name+"')", 0)
 		l.expectCount(t, name, len(want))
 		l.expectRows(t, name, "true", want)

@@ -6,12 +6,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	mathrand "math/rand/v2"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -29,17 +27,30 @@ const (
 	positionPrefix = "moldau.position."
 )
 
+// errOvertaken reports that another writer has invalidated staged files.
+var errOvertaken = errors.New("another writer has changed the table")
+
 // staged describes the stored files of a snapshot that is not committed yet.
 type staged struct {
-	snapshot  int64
-	manifests []manifest
-	bytes     int64
+	snapshot int64
+	// operation is the operation in the snapshot's summary, or "" if its files determine it.
+	operation string
+	added     []addition
+	// deletes and removed depend on the parent, so each attempt sets them.
+	deletes stagedDeletes
+	removed []*liveFile
 	// before and after hold the position properties that the files depend on and lead to.
 	before, after map[string]string
-	deleteSpec    spec
-	truncation    *row // the event that deletes all earlier files, or nil
+	changes       int     // the number of records that the table is missing
+	search        *search // finds the rows of the changed keys, or is nil
+	truncation    *row    // the event that deletes all earlier files, or nil
 	mergeTried    bool
 	merges        []merged
+}
+
+func newStaged() *staged {
+	id := 1 + mathrand.Int64N(math.MaxInt64)
+	return &staged{snapshot: id, before: map[string]string{}, after: map[string]string{}}
 }
 
 func (t *table) branch() string { return cmp.Or(t.setting("commit-branch"), mainBranch) }
@@ -53,14 +64,26 @@ func (t *table) positionKey(from sdk.TopicPartition) string {
 // commit writes the buffered rows that the table does not hold yet. It is safe to repeat after any
 // error, including an error that leaves the outcome unknown.
 func (t *table) commit(ctx context.Context) error {
+	if len(t.rows) == 0 {
+		return nil
+	}
 	var s *staged
-	for try := 1; len(t.rows) > 0; try++ {
-		var err error
+	err := t.repeat(ctx, func() (err error) {
 		s, err = t.attempt(ctx, s)
-		switch {
-		case err == nil:
-			t.rows = nil
-		case !isConflict(err):
+		return err
+	})
+	if err == nil {
+		t.rows = nil
+		t.requestCompaction()
+	}
+	return err
+}
+
+// repeat calls attempt until it has no conflict with another writer.
+func (t *table) repeat(ctx context.Context, attempt func() error) error {
+	for try := 1; ; try++ {
+		switch err := attempt(); {
+		case err == nil || !isConflict(err):
 			return err
 		case try >= conflictsMax:
 			return sdk.Retriable(fmt.Errorf("other writers commit too often: %w", err))
@@ -68,7 +91,6 @@ func (t *table) commit(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	return nil
 }
 
 // isConflict reports whether another writer was faster. All branches share one sequence number, for which
@@ -82,14 +104,20 @@ func (t *table) attempt(ctx context.Context, s *staged) (*staged, error) {
 	if err := t.load(ctx); err != nil {
 		return s, err
 	}
-	deleteSpec, err := t.prepareDeletes(ctx)
-	if err == nil && (!s.isValid(t.loaded.Metadata.Properties) || s.deleteSpec.ID != deleteSpec.ID) {
-		s, err = t.stage(ctx, deleteSpec)
+	var err error
+	if !s.isValid(t.loaded.Metadata.Properties) {
+		s, err = t.stage(ctx)
 	}
 	if err == nil && s.truncation != nil {
 		err = t.checkTruncation(s)
 	}
-	if err != nil || len(s.manifests) == 0 && s.truncation == nil {
+	if err == nil && s.search != nil {
+		err = t.stageDeletes(ctx, s)
+	}
+	if errors.Is(err, errOvertaken) {
+		return s, sdk.Retriable(err)
+	}
+	if err != nil || s.changes == 0 {
 		return s, err
 	}
 	return s, t.publish(ctx, s)
@@ -143,46 +171,21 @@ func groupBy[V any, K comparable](values []V, key func(V) K) (groups [][]V) {
 	return groups
 }
 
-// stage stores one manifest for each layout, and one file for each partition of a layout.
-func (t *table) stage(ctx context.Context, deleteSpec spec) (*staged, error) {
-	s := &staged{snapshot: 1 + mathrand.Int64N(math.MaxInt64), before: map[string]string{}, after: map[string]string{}, deleteSpec: deleteSpec}
-	rows, err := t.missing(s)
+// stage stores the rows that the table is missing.
+func (t *table) stage(ctx context.Context) (*staged, error) {
+	s := newStaged()
+	changes, err := t.missing(s)
 	if err != nil {
 		return nil, err
 	}
-	var keys []string
-	rows, keys, s.truncation = reduce(rows)
+	rows, keys, truncation := reduce(changes)
+	s.changes = len(changes)
+	s.truncation = truncation
 	if len(keys) > 0 {
-		deletes, err := t.keys.deleteRows(t.layout.schema, deleteSpec, keys)
-		if err != nil {
-			return nil, err
-		}
-		rows = append(rows, deletes...)
+		s.search = newSearch(t.keys, keys)
 	}
-	m := &t.loaded.Metadata
-	for _, group := range groupBy(rows, func(r *row) *layout { return r.layout }) {
-		w := newFileWriter(group[0].layout, m.Properties["write.parquet.compression-codec"])
-		var files []dataFile
-		for _, rows := range groupBy(group, func(r *row) string { return r.partition }) {
-			data, columns, err := w.write(rows)
-			limitMetrics(columns, w.layout, m.Properties)
-			f := dataFile{m.path("data", rand.Text()+".parquet"), rows[0].partition, int64(len(rows)), int64(len(data)), columns}
-			if err == nil {
-				err = t.storage.put(ctx, t.loaded, f.path, data)
-			}
-			if err != nil {
-				return nil, err
-			}
-			files, s.bytes = append(files, f), s.bytes+f.bytes
-		}
-		data, entry, err := encodeManifest(w.layout, s.snapshot, files)
-		if err == nil {
-			err = t.putManifest(ctx, &entry, data)
-		}
-		if err != nil {
-			return nil, err
-		}
-		s.manifests = append(s.manifests, entry)
+	if s.added, err = t.putRows(ctx, s.snapshot, rows); err != nil {
+		return nil, err
 	}
 	return s, nil
 }
@@ -203,7 +206,11 @@ func (t *table) publish(ctx context.Context, s *staged) error {
 	}
 	moved := m.Refs[branch]
 	moved.Action, moved.Name, moved.Type, moved.SnapshotID = "set-snapshot-ref", branch, "branch", &next.ID
-	result, err := t.catalog.commit(ctx, t.name, m, []object{m.assertRef(branch)}, object{"action": "add-snapshot", "snapshot": next}, moved, object{"action": "set-properties", "updates": s.after})
+	updates := []any{object{"action": "add-snapshot", "snapshot": next}, moved}
+	if len(s.after) > 0 {
+		updates = append(updates, object{"action": "set-properties", "updates": s.after})
+	}
+	result, err := t.catalog.commit(ctx, t.name, m, []object{m.assertRef(branch)}, updates...)
 	if err != nil {
 		return err
 	}
@@ -217,7 +224,10 @@ func (t *table) publish(ctx context.Context, s *staged) error {
 
 // putList stores the manifest list of the next snapshot, and sets the snapshot's parent.
 func (t *table) putList(ctx context.Context, s *staged, parent, next *snapshot) error {
-	manifests := slices.Clone(s.manifests)
+	var manifests []manifest
+	for _, a := range s.additions() {
+		manifests = append(manifests, a.manifest)
+	}
 	if parent != nil {
 		existing, err := t.inherited(ctx, s, parent)
 		if err != nil {
@@ -230,9 +240,7 @@ func (t *table) putList(ctx context.Context, s *staged, parent, next *snapshot) 
 			continue
 		}
 		manifests[i].sequence = next.Sequence
-		if m.files[countIndex(statusExisting)] == 0 {
-			manifests[i].minSequence = next.Sequence
-		}
+		manifests[i].minSequence = min(m.minSequence, next.Sequence)
 	}
 	data, err := encodeList(next, manifests)
 	if err != nil {
@@ -251,37 +259,10 @@ func (t *table) inherited(ctx context.Context, s *staged, parent *snapshot) ([]m
 	if s.truncation != nil {
 		return t.truncate(ctx, s, manifests)
 	}
+	if len(s.removed) > 0 {
+		return t.withoutRemoved(ctx, s, manifests)
+	}
 	return t.merge(ctx, s, manifests), nil
 }
 
-// summary returns the summary of a snapshot. It has a total only if the parent has that total.
-func (s *staged) summary(parent *snapshot) map[string]string {
-	added := map[string]int64{"data-files": 0, "records": 0, "files-size": s.bytes, "delete-files": 0, "position-deletes": 0, "equality-deletes": 0}
-	for _, m := range s.manifests {
-		files, rows := "data-files", "records"
-		if m.content == contentDeletes {
-			files, rows = "delete-files", "equality-deletes"
-		}
-		added[files] += m.files[0]
-		added[rows] += m.rows[0]
-	}
-	// Other writers rely on the operation to find the snapshots that conflict with theirs.
-	summary := map[string]string{"operation": "append", "engine-name": "moldau"}
-	if added["data-files"] == 0 {
-		summary["operation"] = "delete"
-	} else if added["delete-files"] > 0 || s.truncation != nil {
-		summary["operation"] = "overwrite"
-	}
-	maps.Copy(summary, s.after)
-	for name, n := range added { //det:ok builds a map
-		if n > 0 {
-			summary["added-"+name] = fmt.Sprint(n)
-		}
-		if parent == nil || s.truncation != nil {
-			summary["total-"+name] = fmt.Sprint(n)
-		} else if total, err := strconv.ParseInt(parent.Summary["total-"+name], 10, 64); err == nil {
-			summary["total-"+name] = fmt.Sprint(total + n)
-		}
-	}
-	return summary
-}
+func (s *staged) additions() []addition { return slices.Concat(s.added, s.deletes.added) }

@@ -31,7 +31,12 @@ const (
 	truncateKey    = "iceberg.tables.truncate-enabled"
 	placeholderKey = "unavailable.value.placeholder"
 	expireKey      = "iceberg.tables.expire-snapshots-enabled"
+	compactKey     = "iceberg.tables.compaction-enabled"
+	deleteFilesKey = "iceberg.tables.delete-files"
 )
+
+// The values of deleteFilesKey.
+const deletesAuto, deletesPosition, deletesEquality = "auto", "position", "equality"
 
 // Sink returns the connector that writes records to Iceberg tables.
 func Sink() *sdk.Connector {
@@ -112,6 +117,11 @@ func tableKeys() []sdk.Key {
 			Doc: "Whether to apply every truncate (true), or to stop at it (false). " +
 				"By default, truncate.enabled decides."},
 		{Name: placeholderKey, Default: tabular.DefaultPlaceholder, Group: "Upserts", Doc: "The source's placeholder for an unchanged TOAST value. The sink rejects an upsert that contains it."},
+		{Name: deleteFilesKey, OneOf: []string{deletesAuto, deletesPosition, deletesEquality}, Default: deletesAuto,
+			Group: "Upserts", Doc: "The kind of delete files. With auto, the sink writes position deletes " +
+				"unless the table is too large or has a file that the sink cannot read."},
+		{Name: compactKey, Type: sdk.Bool, Default: "true", Group: "Commits",
+			Doc: "Whether to merge small files, remove deleted rows and convert equality deletes."},
 		{Name: expireKey, Type: sdk.Bool, Default: "false", Group: "Commits", Doc: "Whether to expire snapshots and delete their files, according to each table's history.expire properties."},
 		{Name: "iceberg.tables.default-commit-branch", Default: mainBranch, Group: "Commits", Doc: "The branch to commit to."},
 		{Name: "iceberg.control.commit.interval-ms", Type: sdk.Long, Default: "300000", Min: 0, Max: 1 << 40, Group: "Commits", Doc: "How long a task buffers records before it commits them, in milliseconds."},

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/twmb/avro"
@@ -200,12 +201,14 @@ func (e entry) append(to []byte) []byte {
 	return append(to, e.file...)
 }
 
-// rewrite returns a manifest in which a snapshot lists the live files of other manifests as existing
-// or as deleted. The files keep their sequence numbers, which decide which deletes apply to them. The
-// manifests must have the same specification and fileType, and the newest must be first.
-func rewrite(files []*manifestFile, status, snapshot int64) ([]byte, manifest, error) {
-	first, at := files[0], countIndex(status)
-	m := manifest{spec: first.spec, content: first.content, snapshot: snapshot, minSequence: first.sequence}
+// rewrite returns a manifest in which a snapshot lists the live files of other manifests as existing,
+// or as deleted if removes is true for their path. The files keep their sequence numbers, which decide
+// which deletes apply to them. The manifests must have the same specification and fileType, and the
+// newest must be first.
+func rewrite(files []*manifestFile, snapshot int64, removes func(path string) bool) ([]byte, manifest, error) {
+	first := files[0]
+	m := manifest{spec: first.spec, content: first.content, snapshot: snapshot, minSequence: math.MaxInt64}
+	count := 0
 	var values []byte
 	for _, f := range files {
 		for _, e := range f.entries {
@@ -215,17 +218,20 @@ func rewrite(files []*manifestFile, status, snapshot int64) ([]byte, manifest, e
 			if e.sequence == unknownNumber {
 				return nil, m, fmt.Errorf("the manifest %s has no sequence number for %s", f.path, e.path)
 			}
-			e.status = status
-			if status == statusDeleted {
+			if removes(e.path) {
+				e.status = statusDeleted
 				e.snapshot = snapshot
+			} else {
+				e.status = statusExisting
+				m.minSequence = min(m.minSequence, e.sequence)
 			}
 			values = e.append(values)
-			m.files[at]++
-			m.rows[at] += e.rows
-			m.minSequence = min(m.minSequence, e.sequence)
+			count++
+			m.files[countIndex(e.status)]++
+			m.rows[countIndex(e.status)] += e.rows
 		}
 	}
-	data, err := avroFile(entrySchema(json.RawMessage(first.fileType)), first.header, int(m.files[at]), values)
+	data, err := avroFile(entrySchema(json.RawMessage(first.fileType)), first.header, count, values)
 	if err != nil {
 		return nil, m, err
 	}
@@ -233,6 +239,9 @@ func rewrite(files []*manifestFile, status, snapshot int64) ([]byte, manifest, e
 	m.partitions, err = mergeSummaries(files)
 	return data, m, err
 }
+
+func removesNone(string) bool { return false }
+func removesAll(string) bool  { return true }
 
 // mergeSummaries returns partition summaries that cover manifests, or nil if a manifest has none.
 func mergeSummaries(files []*manifestFile) ([]summary, error) {

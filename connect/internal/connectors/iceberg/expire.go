@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"sync"
 
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -17,8 +16,6 @@ const (
 	expireCountMin, expireCountMax = 10, 100
 	// snapshotsWarn is the number of snapshots at which the sink suggests their expiry.
 	snapshotsWarn = 5000
-	// removalsMax is the number of files that a task deletes concurrently.
-	removalsMax = 16
 )
 
 // report shows the result of maintenance in the task's status. A later commit repeats the work.
@@ -157,18 +154,5 @@ func (t *table) excludeLive(ctx context.Context, files map[string]bool, manifest
 
 // removeAll deletes files until the first error.
 func (t *table) removeAll(ctx context.Context, locations []string) error {
-	for batch := range slices.Chunk(locations, removalsMax) {
-		var running sync.WaitGroup
-		errs := make([]error, len(batch))
-		for i, location := range batch {
-			running.Go(func() { errs[i] = t.storage.remove(ctx, t.loaded, location) })
-		}
-		running.Wait()
-		for _, err := range errs {
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return concurrently(len(locations), func(i int) error { return t.storage.remove(ctx, t.loaded, locations[i]) })
 }

@@ -81,20 +81,15 @@ func TestGeneratedFiles(t *testing.T) {
 		must(t, err)
 		l, err := newLayout(s, spec{})
 		must(t, err)
-		var rows []*row
+		w := newFileWriter(l, "")
 		for i := range records {
 			r, err := (&encoder{}).encode(l, &records[i])
 			must(t, err)
-			rows = append(rows, &r)
+			must(t, w.add(r.cells))
 		}
-		w := newFileWriter(l, "")
-		first, _, err := w.write(rows)
+		data, err := w.close()
 		must(t, err)
-		data, columns, err := w.write(rows)
-		must(t, err)
-		if !bytes.Equal(first, data) {
-			t.Errorf("seed %d: the second file of a writer differs from its first file", seed)
-		}
+		columns := w.columns
 		file, err := parquet.OpenFile(bytes.NewReader(data), int64(len(data)))
 		if must(t, err); file.NumRows() != 20 || file.Schema().Fields()[0].ID() != 1 || integerOf(columns[0].upper) != 19 {
 			t.Errorf("seed %d: %d rows of %s", seed, file.NumRows(), file.Schema())

@@ -25,6 +25,11 @@ func newKeyColumns(s schema, names []string, ignoreCase bool) (keys keyColumns, 
 	if ids == nil {
 		ids = s.Identifiers
 	}
+	return keyColumnsOf(s, ids)
+}
+
+// keyColumnsOf returns the columns with the given IDs.
+func keyColumnsOf(s schema, ids []int) (keys keyColumns, err error) {
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
 		at := slices.IndexFunc(s.Fields, func(f *field) bool { return f.ID == id })
 		if at < 0 || s.Fields[at].Type.isNested() || s.Fields[at].Type.isFloat() {
@@ -93,7 +98,7 @@ func (k keyColumns) deleteRows(s schema, p spec, keys []string) ([]*row, error) 
 		return nil, err
 	}
 	l.schema = s // a manifest holds the table's whole schema
-	l.content = contentDeletes
+	l.content = equalityDeletes
 	rows, columns := make([]*row, len(keys)), make([][]byte, len(k))
 	for i, key := range keys {
 		rest := []byte(key)
@@ -118,7 +123,7 @@ func (k keyColumns) deleteRows(s schema, p spec, keys []string) ([]*row, error) 
 }
 
 // reduce returns the net effect of changes: the rows to add, and either the keys to delete from
-// earlier snapshots or the last truncation. An equality delete does not apply to its own snapshot, so
+// earlier snapshots or the last truncation. The deletes do not apply to their own snapshot, so
 // only the last row of each key is added. Inserts also delete, because sources repeat them.
 func reduce(changes []*row) (added []*row, deleted []string, truncation *row) {
 	seen := map[string]bool{}

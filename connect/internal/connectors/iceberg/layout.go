@@ -18,9 +18,21 @@ type layout struct {
 	leaves     []leaf      // the Parquet columns
 	first      map[int]int // the index of each field's first leaf, by field ID
 	transforms []transform // for each field of spec
-	// content is contentDeletes if the rows are equality deletes. root then has only the key columns.
-	content int64
+	// content is the kind of the files. For delete files, root has their columns instead of the table's.
+	content fileContent
 }
+
+// fileContent is the kind of a file in a manifest.
+type fileContent int64
+
+const (
+	dataRows fileContent = iota
+	positionDeletes
+	equalityDeletes
+)
+
+// manifestContent returns the content of a manifest that lists such files.
+func (c fileContent) manifestContent() int64 { return min(int64(c), contentDeletes) }
 
 // leaf is a primitive field.
 type leaf struct {

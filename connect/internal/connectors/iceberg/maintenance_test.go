@@ -81,7 +81,7 @@ func TestMergeKeepsEntries(t *testing.T) {
 		f, err := decodeManifest(numberedManifest(t, n, value))
 		must(t, err)
 		want = append([]entry{{statusExisting, 100 + n, n, n, fmt.Sprint("file", n), n, f.entries[0].file}}, want...)
-		data, m, err := rewrite(append([]*manifestFile{f}, merged...), statusExisting, 999)
+		data, m, err := rewrite(append([]*manifestFile{f}, merged...), 999, removesNone)
 		must(t, err)
 		m.sequence = 50
 		f, err = decodeManifest(data, m)
@@ -182,14 +182,15 @@ func (m *meter) take() map[string]int {
 	return work
 }
 
-// TestCommitsStayFlat compares the work of each 1,000 upsert commits with the work of the first 1,000.
+// TestCommitsStayFlat compares the work of each 1,000 commits of equality deletes with that of the first 1,000.
 func TestCommitsStayFlat(t *testing.T) {
 	peer.Heavy(t)
 	const rounds, commits = 5, 1000
 	m := &meter{catalog: proxyTo(t, fmt.Sprint("http://127.0.0.1:", sdktest.IcebergCatalog(t).Port)), objects: map[string][]byte{}, work: map[string]int{}}
 	server := httptest.NewServer(m)
 	defer server.Close()
-	task := conntest.OpenSink(t, Sink(), configFor(server.URL, server.URL).With(inS3("flat")+upserting+expiring+createPrefix+"history.expire.min-snapshots-to-keep=10"))
+	config := configFor(server.URL, server.URL).With(inS3("flat") + upserting + equalities + expiring)
+	task := conntest.OpenSink(t, Sink(), config.With(createPrefix+"history.expire.min-snapshots-to-keep=10"))
 	s := newSource(0)
 	var first map[string]int
 	for round := range rounds {

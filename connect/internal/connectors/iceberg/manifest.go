@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 
 	"github.com/twmb/avro/ocf"
 
@@ -25,6 +26,8 @@ type dataFile struct {
 	partition   string
 	rows, bytes int64
 	columns     []stats // for each leaf
+	// sequence is the data sequence number of rows that were copied from other files, or nil.
+	sequence *int64
 }
 
 // manifest is an entry of a manifest list.
@@ -57,7 +60,7 @@ func fileSchema(l *layout) object {
 		optionalField(109, "value_counts", avroMap(119, 120, "long")), optionalField(110, "null_value_counts", avroMap(121, 122, "long")),
 		optionalField(125, "lower_bounds", avroMap(126, 127, "bytes")), optionalField(128, "upper_bounds", avroMap(129, 130, "bytes")),
 	}
-	if l.content == contentDeletes {
+	if l.content != dataRows {
 		fields = append(fields, optionalField(135, "equality_ids", object{"type": "array", "element-id": 136, "items": "int"}))
 	}
 	return avroRecord("r2", fields...)
@@ -72,13 +75,12 @@ func entrySchema(file any) object {
 // appendEntry appends the entry of an added file. The entry inherits its sequence numbers from the
 // manifest list, so the manifest remains valid if the commit is repeated.
 func appendEntry(to []byte, l *layout, snapshot int64, f *dataFile) []byte {
-	const fileData, fileEqualityDeletes = 0, 2
-	content := int64(fileData)
-	if l.content == contentDeletes {
-		content = fileEqualityDeletes
+	e := entry{status: statusAdded, snapshot: snapshot, sequence: unknownNumber, fileSequence: unknownNumber}
+	if f.sequence != nil {
+		e.sequence = *f.sequence
 	}
-	to = entry{status: statusAdded, snapshot: snapshot, sequence: unknownNumber, fileSequence: unknownNumber}.append(to)
-	to = avrobin.AppendBytes(avrobin.AppendBytes(avrobin.AppendLong(to, content), f.path), "PARQUET")
+	to = avrobin.AppendLong(e.append(to), int64(l.content))
+	to = avrobin.AppendBytes(avrobin.AppendBytes(to, f.path), "PARQUET")
 	rest := []byte(f.partition)
 	for _, t := range l.transforms {
 		var value []byte
@@ -92,7 +94,8 @@ func appendEntry(to []byte, l *layout, snapshot int64, f *dataFile) []byte {
 		}
 		id := int64(l.leaves[i].ID)
 		values, nulls = append(values, appendLongs(nil, id, s.values)), append(nulls, appendLongs(nil, id, s.nulls))
-		if s.lower != nil && max(len(s.lower), len(s.upper)) <= boundBytesMax {
+		// Readers match position deletes to data files by the bounds of the paths.
+		if s.lower != nil && (l.content == positionDeletes || max(len(s.lower), len(s.upper)) <= boundBytesMax) {
 			lower, upper = append(lower, avrobin.AppendBytes(appendLongs(nil, id), s.lower)), append(upper, avrobin.AppendBytes(appendLongs(nil, id), s.upper))
 		}
 	}
@@ -100,7 +103,11 @@ func appendEntry(to []byte, l *layout, snapshot int64, f *dataFile) []byte {
 	for _, entries := range [][][]byte{values, nulls, lower, upper} {
 		to = appendOptionalArray(to, entries)
 	}
-	if l.content == contentDeletes {
+	switch l.content {
+	case dataRows:
+	case positionDeletes:
+		to = append(to, absent)
+	case equalityDeletes:
 		var ids [][]byte
 		for _, c := range l.leaves {
 			ids = append(ids, appendLongs(nil, int64(c.ID)))
@@ -111,20 +118,24 @@ func appendEntry(to []byte, l *layout, snapshot int64, f *dataFile) []byte {
 }
 
 // encodeManifest returns a manifest file that adds files, and its entry without a path and
-// sequence numbers.
+// a sequence number. putList lowers minSequence to that number.
 func encodeManifest(l *layout, snapshot int64, files []dataFile) ([]byte, manifest, error) {
-	m := manifest{spec: int64(l.spec.ID), content: l.content, snapshot: snapshot}
+	m := manifest{spec: int64(l.spec.ID), content: l.content.manifestContent(), snapshot: snapshot}
+	m.minSequence = math.MaxInt64
 	var entries []byte
 	for i := range files {
 		entries = appendEntry(entries, l, snapshot, &files[i])
 		m.files[0]++
 		m.rows[0] += files[i].rows
+		if files[i].sequence != nil {
+			m.minSequence = min(m.minSequence, *files[i].sequence)
+		}
 	}
 	schemaText, err1 := json.Marshal(l.schema)
 	specText, err2 := json.Marshal(append([]specField{}, l.spec.Fields...))
 	file, err3 := avroFile(entrySchema(fileSchema(l)), map[string]string{
 		"schema": string(schemaText), "schema-id": fmt.Sprint(l.schema.ID), "partition-spec": string(specText), "partition-spec-id": fmt.Sprint(l.spec.ID),
-		"format-version": "2", "content": [...]string{"data", "deletes"}[l.content],
+		"format-version": "2", "content": [...]string{"data", "deletes"}[m.content],
 	}, len(files), entries)
 	m.length, m.partitions = int64(len(file)), summarize(l, files)
 	return file, m, errors.Join(err1, err2, err3)

@@ -16,14 +16,19 @@ const (
 	mergeCountDefault, manifestBytesDefault = 100, 8 << 20
 	// mergeInputsMax and mergeBytesMax limit one merge. A backlog takes several commits.
 	mergeInputsMax, mergeBytesMax = 200, 64 << 20
+	// combineBytesMax is the size up to which a compaction combines manifests.
+	combineBytesMax = 64 << 10
 	// manifestSuffix follows the random part in the names of the sink's manifests.
 	manifestSuffix = "-m0.avro"
 )
 
 // isOwn reports whether the sink has written a manifest. Other writers name theirs with a UUID, and
 // they may have grouped the files on purpose.
-func (m manifest) isOwn() bool {
-	name, ok := strings.CutSuffix(path.Base(m.path), manifestSuffix)
+func (m manifest) isOwn() bool { return hasOwnName(m.path, manifestSuffix) }
+
+// hasOwnName reports whether the name of a file is a result of rand.Text with a suffix.
+func hasOwnName(location, suffix string) bool {
+	name, ok := strings.CutSuffix(path.Base(location), suffix)
 	return ok && strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
 
@@ -93,31 +98,43 @@ func (t *table) stageMerges(ctx context.Context, s *staged, manifests []manifest
 		return err
 	}
 	for _, set := range planMerges(manifests, countMin, min(targetBytes, mergeBytesMax)) {
-		var files []*manifestFile
-		for _, input := range set {
-			f, err := t.readManifest(ctx, input)
-			if err != nil {
-				return err
-			}
-			files = append(files, f)
+		merges, err := t.rewriteManifests(ctx, s.snapshot, set, removesNone)
+		if err != nil {
+			return err
 		}
-		// The types differ after the source of a partition field is widened.
-		for _, group := range groupBy(files, func(f *manifestFile) string { return f.fileType }) {
-			data, output, err := rewrite(group, statusExisting, s.snapshot)
-			if err != nil {
-				return err
-			}
-			if err := t.putManifest(ctx, &output, data); err != nil {
-				return err
-			}
-			inputs := map[string]bool{}
-			for _, f := range group {
-				inputs[f.path] = true
-			}
-			s.merges = append(s.merges, merged{output, inputs})
-		}
+		s.merges = append(s.merges, merges...)
 	}
 	return nil
+}
+
+// rewriteManifests stores the entries of a set of manifests in as few manifests as possible. See rewrite.
+func (t *table) rewriteManifests(
+	ctx context.Context, snapshot int64, set []manifest, removes func(path string) bool,
+) (out []merged, err error) {
+	files := make([]*manifestFile, len(set))
+	err = concurrently(len(set), func(i int) (err error) {
+		files[i], err = t.readManifest(ctx, set[i])
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	// The types differ after the source of a partition field is widened.
+	for _, group := range groupBy(files, func(f *manifestFile) string { return f.fileType }) {
+		data, output, err := rewrite(group, snapshot, removes)
+		if err != nil {
+			return nil, err
+		}
+		if err := t.putManifest(ctx, &output, data); err != nil {
+			return nil, err
+		}
+		inputs := map[string]bool{}
+		for _, f := range group {
+			inputs[f.path] = true
+		}
+		out = append(out, merged{output, inputs})
+	}
+	return out, nil
 }
 
 // putManifest stores a manifest and sets its path.
@@ -148,4 +165,45 @@ func (t *table) readList(ctx context.Context, s *snapshot) ([]manifest, error) {
 		return nil, fmt.Errorf("cannot read the manifest list %s: %w", s.ManifestList, err)
 	}
 	return manifests, nil
+}
+
+// withoutRemoved returns manifests in which the removed files of a snapshot are marked as deleted. It
+// also combines the small manifests, because each one costs a reader as much as a file.
+func (t *table) withoutRemoved(ctx context.Context, s *staged, manifests []manifest) (out []manifest, err error) {
+	removed, isChanged := map[string]bool{}, map[string]bool{}
+	for _, f := range s.removed {
+		removed[f.path] = true
+		isChanged[f.manifest] = true
+	}
+	combines := t.loaded.Metadata.enabled("commit.manifest-merge.enabled")
+	isCombined := func(m manifest) bool { return combines && m.isOwn() && m.length <= combineBytesMax }
+	var changed []manifest
+	for _, m := range manifests {
+		if isChanged[m.path] || (isCombined(m) && len(changed) < mergeInputsMax) {
+			changed = append(changed, m)
+		} else {
+			out = append(out, m)
+		}
+	}
+	slices.SortStableFunc(changed, func(a, b manifest) int { return cmp.Compare(b.sequence, a.sequence) })
+	type class struct {
+		spec, content int64
+		alone         string
+	}
+	classOf := func(m manifest) class {
+		if isCombined(m) {
+			return class{m.spec, m.content, ""}
+		}
+		return class{alone: m.path}
+	}
+	for _, set := range groupBy(changed, classOf) {
+		rewritten, err := t.rewriteManifests(ctx, s.snapshot, set, func(path string) bool { return removed[path] })
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range rewritten {
+			out = append(out, m.manifest)
+		}
+	}
+	return out, nil
 }

@@ -44,6 +44,9 @@ func parquetField(f *field) (n parquet.Node) {
 	default:
 		n = parquetLeaf(t)
 	}
+	if f.ID == pathFieldID {
+		n = parquet.Encoded(parquet.String(), &parquet.RLEDictionary)
+	}
 	if !f.Required {
 		n = parquet.Optional(n)
 	}
@@ -116,41 +119,46 @@ func codecOf(name string) compress.Codec {
 	return &parquet.Zstd
 }
 
-// fileWriter writes the data files of one layout.
+// fileWriter writes one Parquet file in memory.
 type fileWriter struct {
 	layout  *layout
 	kinds   []parquet.Kind
-	options []parquet.WriterOption
+	file    bytes.Buffer
+	to      *parquet.GenericWriter[any] // Reset would erase the column paths, which Java's reader requires
+	values  []parquet.Row
+	rows    int64
+	columns []stats // for each leaf
 }
 
 func newFileWriter(l *layout, codec string) *fileWriter {
-	w := &fileWriter{layout: l}
+	w := &fileWriter{layout: l, values: []parquet.Row{nil}, columns: make([]stats, len(l.leaves))}
 	for _, c := range l.leaves {
 		w.kinds = append(w.kinds, parquetLeaf(c.Type).Type().Kind())
 	}
-	w.options = []parquet.WriterOption{parquet.NewSchema("table", parquetGroup(l.root)),
-		parquet.Compression(codecOf(codec)), parquet.DataPageVersion(1), parquet.CreatedBy("moldau", "1", "")}
+	w.to = parquet.NewGenericWriter[any](&w.file, parquet.NewSchema("table", parquetGroup(l.root)),
+		parquet.Compression(codecOf(codec)), parquet.DataPageVersion(1), parquet.CreatedBy("moldau", "1", ""))
 	return w
 }
 
-// write returns a Parquet file and the statistics of its leaves.
-func (w *fileWriter) write(rows []*row) ([]byte, []stats, error) {
-	var file bytes.Buffer
-	to := parquet.NewGenericWriter[any](&file, w.options...) // Reset would erase the column paths, which Java's reader requires
-	columns, values := make([]stats, len(w.kinds)), []parquet.Row{nil}
-	for _, r := range rows {
-		values[0] = values[0][:0]
-		for rest := r.cells; len(rest) > 0; {
-			var c cell
-			c, rest = nextCell(rest)
-			t := w.layout.leaves[c.leaf].Type
-			columns[c.leaf].add(t, c.value)
-			values[0] = append(values[0], parquetValue(t, w.kinds[c.leaf], c.value).Level(int(c.repetition), int(c.definition), c.leaf))
-		}
-		if _, err := to.WriteRows(values); err != nil {
-			return nil, nil, err
-		}
+// add writes the encoded cells of a row. It does not keep the slice.
+func (w *fileWriter) add(cells []byte) error {
+	values := w.values[0][:0]
+	for len(cells) > 0 {
+		var c cell
+		c, cells = nextCell(cells)
+		t := w.layout.leaves[c.leaf].Type
+		w.columns[c.leaf].add(t, c.value)
+		value := parquetValue(t, w.kinds[c.leaf], c.value)
+		values = append(values, value.Level(int(c.repetition), int(c.definition), c.leaf))
 	}
-	err := to.Close()
-	return file.Bytes(), columns, err
+	w.values[0] = values
+	w.rows++
+	_, err := w.to.WriteRows(w.values)
+	return err
+}
+
+// close returns the complete file.
+func (w *fileWriter) close() ([]byte, error) {
+	err := w.to.Close()
+	return w.file.Bytes(), err
 }

@@ -40,6 +40,11 @@ type sink struct {
 	// which the tables hold all records.
 	next, safe map[sdk.TopicPartition]int64
 	published  map[sdk.TopicPartition]string // the receipts since the last Verify
+
+	scanTime     time.Duration // how long the last commit has searched for the rows of its keys
+	backlog      []*table      // the tables that may need compaction
+	running      *job          // the compaction in the background, or nil
+	compactAfter time.Time     // the end of the pause after a slice of compaction
 }
 
 func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
@@ -69,6 +74,7 @@ func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 		return nil, err
 	}
 	s.storage = newStorage(c, s.catalog)
+	s.requestFirstCompactions()
 	return s, nil
 }
 
@@ -145,11 +151,25 @@ func (s *sink) add(ctx context.Context, r *sdk.Record) error {
 	return nil
 }
 
+// commitIfDue commits if the interval has passed, and then continues the compaction.
 func (s *sink) commitIfDue(ctx context.Context) error {
-	if s.bytes > 0 && s.Now().Sub(s.since) < s.Config.Millis("iceberg.control.commit.interval-ms") {
-		return nil
+	if s.bytes == 0 || s.Now().Sub(s.since) >= s.commitInterval() {
+		if err := s.commit(ctx); err != nil {
+			return err
+		}
 	}
-	return s.commit(ctx)
+	s.compactSlice(ctx)
+	return nil
+}
+
+// commitInterval returns the configured interval, or a longer one that keeps slow scans below a
+// quarter of the task's time.
+func (s *sink) commitInterval() time.Duration {
+	interval := s.Config.Millis("iceberg.control.commit.interval-ms")
+	if s.scanTime < time.Second {
+		return interval
+	}
+	return max(interval, 3*s.scanTime)
 }
 
 // commit commits the buffered rows of all tables.
@@ -159,6 +179,7 @@ func (s *sink) commit(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		s.scanTime = 0
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.tables)) {
 		if err := s.tables[name].commit(ctx); err != nil {
@@ -181,8 +202,15 @@ func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) 
 	return maps.Clone(s.safe), nil
 }
 
-// Drain implements sdk.Drainer.
-func (s *sink) Drain(ctx context.Context) error { return s.commit(ctx) }
+// Drain implements sdk.Drainer. It also completes the compaction, because the run is about to end.
+func (s *sink) Drain(ctx context.Context) error {
+	if err := s.commit(ctx); err != nil {
+		return err
+	}
+	for s.compactStep(ctx, ctx.Done()) {
+	}
+	return nil
+}
 
 // ClosePartitions discards the buffered rows of partitions. Their next owner reads them again.
 func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
@@ -197,6 +225,7 @@ func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 }
 
 func (s *sink) Close() error {
+	s.stopCompaction()
 	s.catalog.client.Close()
 	s.storage.http.CloseIdleConnections()
 	s.storage.clouds.Close()

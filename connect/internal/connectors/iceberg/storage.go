@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +24,27 @@ import (
 
 // listBytesMax is the maximum size of a manifest or a manifest list.
 const listBytesMax = 256 << 20
+
+// requestsMax is the number of files that a task reads or deletes concurrently.
+const requestsMax = 16
+
+// concurrently calls a function with each index below n, until the first error.
+func concurrently(n int, call func(i int) error) error {
+	var running sync.WaitGroup
+	var next atomic.Int64
+	errs := make([]error, min(n, requestsMax))
+	for worker := range errs {
+		running.Go(func() {
+			for i := int(next.Add(1) - 1); i < n; i = int(next.Add(1) - 1) {
+				if errs[worker] = call(i); errs[worker] != nil {
+					next.Store(int64(n))
+				}
+			}
+		})
+	}
+	running.Wait()
+	return cmp.Or(errs...)
+}
 
 // storage reads and writes the files of tables, in an object store or in the local file system.
 type storage struct {
@@ -164,7 +187,7 @@ func (s *storage) get(ctx context.Context, t *loaded, location string) ([]byte, 
 	}
 	var data []byte
 	err = s.remote(ctx, t, location, at, "read", func(ctx context.Context, f remoteFile) error {
-		body, err := f.open(ctx)
+		body, err := f.open(ctx, "")
 		if err != nil {
 			return err
 		}
@@ -176,6 +199,43 @@ func (s *storage) get(ctx context.Context, t *loaded, location string) ([]byte, 
 		return nil, fmt.Errorf("%s is larger than %d bytes: rewrite the table's manifests", location, listBytesMax)
 	}
 	return data, err
+}
+
+// readAt fills a buffer with the bytes of a file from an offset. It is safe for concurrent use.
+func (s *storage) readAt(ctx context.Context, t *loaded, location string, to []byte, offset int64) error {
+	at, err := s.resolve(location)
+	if err != nil {
+		return err
+	}
+	if at.bucket == "" {
+		return s.readLocal(at.path, to, offset)
+	}
+	return s.remote(ctx, t, location, at, "read", func(ctx context.Context, f remoteFile) error {
+		body, err := f.open(ctx, fmt.Sprintf("bytes=%d-%d", offset, offset+int64(len(to))-1))
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		if _, err := io.ReadFull(body, to); err != nil {
+			return err
+		}
+		if n, _ := io.CopyN(io.Discard, body, 1); n > 0 {
+			return errors.New("the server has ignored the Range header")
+		}
+		return nil
+	})
+}
+
+func (s *storage) readLocal(path string, to []byte, offset int64) error {
+	f, err := s.files.Open(path)
+	if errors.Is(err, os.ErrNotExist) { // its snapshot may have expired since the table was loaded
+		return sdk.Retriable(err)
+	} else if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = f.ReadAt(to, offset)
+	return err
 }
 
 // remove deletes a file if it exists. It is safe for concurrent use.
@@ -196,7 +256,8 @@ func (s *storage) remove(ctx context.Context, t *loaded, location string) error 
 // remoteFile is a file in an object store.
 type remoteFile interface {
 	put(ctx context.Context, data []byte) error
-	open(ctx context.Context) (io.ReadCloser, error)
+	// open reads the file. byteRange is empty, or a value for the Range header.
+	open(ctx context.Context, byteRange string) (io.ReadCloser, error)
 	remove(ctx context.Context) error
 	// classify marks an error as retriable if loading the table again can help. That also renews the
 	// credentials that the catalog vends.

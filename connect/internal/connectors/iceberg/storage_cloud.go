@@ -119,8 +119,8 @@ func (f cloudFile) put(ctx context.Context, data []byte) error {
 	return f.bucket.Put(ctx, f.key, "", data)
 }
 
-func (f cloudFile) open(ctx context.Context) (io.ReadCloser, error) {
-	response, err := f.bucket.Get(ctx, f.key, "")
+func (f cloudFile) open(ctx context.Context, byteRange string) (io.ReadCloser, error) {
+	response, err := f.bucket.Get(ctx, f.key, byteRange)
 	if err != nil {
 		return nil, err
 	}

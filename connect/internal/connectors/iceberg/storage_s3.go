@@ -94,8 +94,12 @@ func (f s3File) put(ctx context.Context, data []byte) error {
 	return err
 }
 
-func (f s3File) open(ctx context.Context) (io.ReadCloser, error) {
-	response, err := f.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &f.bucket, Key: &f.path})
+func (f s3File) open(ctx context.Context, byteRange string) (io.ReadCloser, error) {
+	request := &s3.GetObjectInput{Bucket: &f.bucket, Key: &f.path}
+	if byteRange != "" {
+		request.Range = &byteRange
+	}
+	response, err := f.client.GetObject(ctx, request)
 	if err != nil {
 		return nil, err
 	}

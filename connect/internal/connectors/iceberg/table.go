@@ -25,6 +25,8 @@ type table struct {
 	warned   bool       // the number of snapshots has been logged
 	loadedIn int        // the value of sink.puts at the last load
 	rows     []row      // not committed yet, in the order of arrival
+	files    fileCache
+	upkeep   upkeep
 }
 
 // setting returns a property of this table, or the default for all tables.
@@ -63,6 +65,7 @@ func (t *table) load(ctx context.Context) error {
 			return errors.New("the identifier columns have changed, so the task must read its uncommitted records again")
 		}
 		t.layout, t.keys = l, keys
+		t.files.manifests = nil // the types of partition values may have changed
 	}
 	t.loaded, t.loadedIn = current, t.puts
 	return nil

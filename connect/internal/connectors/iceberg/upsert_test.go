@@ -85,8 +85,14 @@ func (l *lake) expectJava(t *testing.T, table string, want ...string) {
 	}
 }
 
-// expectSource reads a table with Java and with DuckDB.
+// expectSource reads a table with all three readers.
 func (l *lake) expectSource(t *testing.T, table string, s *source) {
+	t.Helper()
+	l.expectSourceWith(t, table, s, "duck", "pyiceberg")
+}
+
+// expectSourceWith reads a table with Java and with functions of testdata/readers.py.
+func (l *lake) expectSourceWith(t *testing.T, table string, s *source, readers ...string) {
 	t.Helper()
 	l.expectJava(t, table, s.lines()...)
 	all, region := []any{}, []any{}
@@ -96,8 +102,10 @@ func (l *lake) expectSource(t *testing.T, table string, s *source) {
 			region = append(region, r)
 		}
 	}
-	l.expect(t, "duck('db."+table+"')", all)
-	l.expect(t, "duck('db."+table+`', "region = 'r1'")`, region)
+	for _, reader := range readers {
+		l.expect(t, reader+"('db."+table+"')", all)
+		l.expect(t, reader+"('db."+table+`', "region = 'r1'")`, region)
+	}
 }
 
 // commits makes n commits, whose maintenance must succeed.
@@ -162,7 +170,7 @@ func (l *lake) upsertKeys(t *testing.T) {
 	conntest.WantProblem(t, Sink(), l.With(upserting+"iceberg.tables=db.keyless"), "iceberg.tables", "default-id-columns")
 	must(t, l.bench(t, upserting+"iceberg.tables=db.keyless iceberg.table.db.keyless.id-columns=b,a").TryPut(s.emit(nil, object{"a": "", "b": "x", "c": "new"})))
 	l.expectJava(t, "keyless", "|x|new", "x||old")
-	l.expect(t, "'equality deletes' in failure(lambda: table('db.keyless').scan().to_arrow())", true)
+	l.expect(t, "sorted(table('db.keyless').scan().to_arrow()['c'].to_pylist())", []string{"new", "old"})
 }
 
 // distinctKeys has records with different keys and the same identifier.
@@ -244,12 +252,13 @@ func (l *lake) intercept(t *testing.T, before func(body string)) string {
 	return " iceberg.catalog.uri=" + front.URL
 }
 
-// compaction changes rows while Java rewrites them. Java then commits between the sink's merge of
+// compaction writes equality deletes while Java rewrites the rows. Java then commits between the sink's merge of
 // manifests and the sink's commit.
 func (l *lake) compaction(t *testing.T) {
 	for i, by := range []string{"bucket(id,2)", "region"} {
 		name, s := fmt.Sprint("compacted", i), newSource(uint64(6+i))
-		properties := upserting + createPrefix + "commit.manifest.min-count-to-merge=2 iceberg.tables.default-partition-by=" + by + " iceberg.tables=db." + name
+		properties := upserting + equalities + createPrefix + "commit.manifest.min-count-to-merge=2 "
+		properties += "iceberg.tables.default-partition-by=" + by + " iceberg.tables=db." + name
 		b := l.bench(t, properties)
 		s.commits(b, 6)
 		l.java.Run(t, "compact db."+name)
@@ -260,13 +269,13 @@ func (l *lake) compaction(t *testing.T) {
 				t.Error(err)
 			}
 		})), 1)
-		l.expectSource(t, name, s)
+		l.expectSourceWith(t, name, s, "duck")
 
 		l.java.Run(t, "compact db."+name+" new-sequence")
 		s.commits(b, 2)
 		_, err := l.java.Try("commit db." + name)
 		conntest.WantError(t, err, "found new delete")
-		l.expectSource(t, name, s)
+		l.expectSourceWith(t, name, s, "duck")
 	}
 }
 

@@ -148,6 +148,14 @@ func signExtend(b []byte, size int) []byte {
 	return append(bytes.Repeat([]byte{byte(int8(b[0]) >> 7)}, size-len(b)), b...)
 }
 
+// trimSign returns a two's complement number without redundant leading bytes.
+func trimSign(b []byte) []byte {
+	for len(b) > 1 && b[0] == byte(int8(b[1])>>7) {
+		b = b[1:]
+	}
+	return b
+}
+
 // compare orders two values of a type that is not floating point.
 func (t *dataType) compare(a, b []byte) int {
 	switch {
@@ -169,17 +177,18 @@ type stats struct {
 	omitted       bool // the manifest must not describe the column
 }
 
-// add adds a value, which is nil for null.
+// add adds a value, which is nil for null. It does not keep the slice.
 func (s *stats) add(t *dataType, value []byte) {
 	switch s.values++; {
 	case value == nil:
 		s.nulls++
 	case t.isFloat(): // NaN and the two zeros have no order on which all readers agree
 	case s.lower == nil:
-		s.lower, s.upper = value, value
+		s.lower = bytes.Clone(value)
+		s.upper = bytes.Clone(value)
 	case t.compare(value, s.lower) < 0:
-		s.lower = value
+		s.lower = append(s.lower[:0], value...)
 	case t.compare(value, s.upper) > 0:
-		s.upper = value
+		s.upper = append(s.upper[:0], value...)
 	}
 }

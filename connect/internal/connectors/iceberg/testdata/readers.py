@@ -1,8 +1,9 @@
 """Reads Iceberg tables with pyiceberg and DuckDB. Evaluates one expression for each input line."""
-import datetime, decimal, glob, importlib, json, os, struct, sys, urllib.parse, urllib.request, uuid
+import datetime, decimal, glob, importlib, json, os, struct, sys, time, urllib.parse, urllib.request, uuid
 
 import duckdb
 import pyarrow
+import pyarrow.compute
 from pyiceberg.catalog import load_catalog
 from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.transforms import BucketTransform
@@ -85,7 +86,7 @@ def failure(action):
 
 def duck(name, where="true"):
     db.execute("SET TimeZone='UTC'")
-    return rows(db.execute("SELECT * FROM lake.%s WHERE %s" % (name, where)).to_arrow_table())
+    return rows(db.sql("SELECT * FROM lake.%s WHERE %s" % (name, where)).to_arrow_table())
 
 
 def misplaced(name):
@@ -99,6 +100,26 @@ def misplaced(name):
                 source = t.schema().find_field(f.source_id)
                 wrong += f.transform.transform(source.field_type)(internal(source.field_type, row[source.name])) != task.file.partition[i]
     return wrong
+
+
+def set_property(name: str, key: str, value: str) -> None:
+    table(name).transaction().set_properties({key: value}).commit_transaction()
+
+
+def copy(source: str, name: str) -> None:
+    """Writes the rows of a table to a new table."""
+    content = table(source).scan().to_arrow()
+    catalog.create_table(name, content.schema).append(content)
+
+
+def seconds(query: str) -> float:
+    """Returns the lowest CPU time that DuckDB needs for a query."""
+    times = []
+    for _ in range(5):
+        began = time.process_time()
+        db.execute(query).fetchall()
+        times.append(time.process_time() - began)
+    return min(times)
 
 
 def maintain(name):
