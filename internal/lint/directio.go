@@ -35,6 +35,8 @@ var directIOAllowed = []string{
 	// The first sets the permissions of the host's directories. Files in the second opens the files of connectors.
 	"internal/security/privatedir", "connect/sdk",
 	"sim/simtest", // runs in users' tests, on the clock of the process or of a synctest bubble
+	// These choose the real clock and network for users' tests.
+	"broker/brokertest", "registry/registrytest",
 }
 
 // anyName matches every name in a package.

@@ -135,6 +135,9 @@ func layerOf(relPath string) (layer int, name string) {
 // broker or internal.
 func covered(relPath string, roots []string) bool {
 	_, name := layerOf(relPath)
+	if name == "broker/brokertest" { // it embeds the broker, and is no part of it
+		return false
+	}
 	for _, subpackage := range impure {
 		if within(relPath, subpackage) {
 			name = subpackage

@@ -14,7 +14,7 @@ var layers = [...]struct {
 		"cmd", "connect/command", "deploy", "tests", "bench", "tools", "internal/lint",
 	}},
 	{"Simulator", []string{
-		"sim",
+		"sim", "broker/brokertest",
 	}},
 	{"Services", []string{
 		"registry", "connect", "console", "sql", "mirror", "balancer", "rest",
