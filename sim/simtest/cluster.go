@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/internal/service"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/net/simnet"
 )
@@ -41,6 +42,9 @@ type Config struct {
 	Properties map[string]string
 	// Groups holds the properties of groups by their IDs, such as moldau.share.order.
 	Groups map[string]map[string]string
+	// Registry starts a Schema Registry. See [Cluster.RegistryURL]. With Listen, it uses the port after
+	// those of the brokers.
+	Registry bool
 	// Settle is the time without new effects that a verdict waits for, so that it includes late
 	// duplicates. Zero means five seconds.
 	Settle time.Duration
@@ -76,6 +80,9 @@ type Cluster struct {
 	brokers    []*node
 	listeners  []net.Listener // one for each broker, if Config.Listen is set
 
+	registry      *service.Background // nil unless Config.Registry is set
+	registryPipes *pipeListener       // nil unless the registry runs without a socket
+
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -87,9 +94,10 @@ type Cluster struct {
 	failures  []error // of the cluster itself
 	incidents []*incident
 	members   map[string]member // by client ID
+	clients   map[string]bool   // the first client IDs
 	pause     *pause
 	ledger    ledger
-	judged    bool // Verdict was called
+	judged    int // the number of incidents that a verdict has covered
 }
 
 // New starts a cluster that is closed when the test ends. The cluster logs to t unless cfg.Logf is
@@ -106,7 +114,7 @@ func New(t TB, cfg Config) *Cluster {
 		return nil
 	}
 	t.Cleanup(func() {
-		if err := errors.Join(c.Close(), c.unchecked()); err != nil {
+		if err := errors.Join(c.Close(), c.Unchecked()); err != nil {
 			t.Errorf("simtest: %v", err)
 		}
 	})
@@ -121,6 +129,7 @@ func Start(cfg Config) (*Cluster, error) {
 	}
 	cfg.Settle = cmp.Or(cfg.Settle, settleDefault)
 	c := &Cluster{cfg: cfg, began: time.Now(), streams: simcore.NewStreams(cfg.Seed), closed: make(chan struct{}), members: map[string]member{}}
+	c.clients = map[string]bool{}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.fabric = simnet.New(simnet.Config{Timebase: simcore.ProcessTime{}, Streams: c.streams.Sub("net")})
 	c.network = c.fabric.Join("client", nil)
@@ -154,6 +163,11 @@ func (c *Cluster) start() error {
 	if err := c.awaitHealthy(); err != nil {
 		return err
 	}
+	if c.cfg.Registry {
+		if err := c.startRegistry(); err != nil {
+			return err
+		}
+	}
 	for i, l := range c.listeners {
 		c.spawn(func() { c.accept(l, c.brokers[i]) })
 	}
@@ -179,6 +193,11 @@ func (c *Cluster) Close() error {
 	c.mu.Unlock()
 	if first {
 		c.cancel()
+		if c.registry != nil {
+			if err := c.registry.Close(); err != nil {
+				c.fail(err)
+			}
+		}
 		for _, l := range c.listeners {
 			_ = l.Close() // this only ends Accept
 		}

@@ -23,8 +23,16 @@ const dialTimeout = 10 * time.Second
 
 // DialContext connects to the broker at one of the addresses of [Cluster.Addrs], without a socket.
 // Pass it to franz-go's kgo.Dialer or to the Dial field of kafka-go's Transport. The network
-// argument is ignored.
+// argument is ignored. DialContext also connects to the address of [Cluster.RegistryURL].
 func (c *Cluster) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	if c.registryPipes != nil && address == registryAddress {
+		return c.registryPipes.dial(ctx)
+	}
+	return c.dial(ctx, address, c.intercept)
+}
+
+// dial connects to a broker through a relay.
+func (c *Cluster) dial(ctx context.Context, address string, intercept interceptor) (net.Conn, error) {
 	failed := func(err error) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: addr(address), Err: err}
 	}
@@ -43,7 +51,7 @@ func (c *Cluster) DialContext(ctx context.Context, network, address string) (net
 		return failed(refused)
 	}
 	near, far := net.Pipe()
-	if !c.spawn(func() { c.relay(far, upstream, c.brokers[i]) }) {
+	if !c.spawn(func() { c.relay(far, upstream, c.brokers[i], intercept) }) {
 		_ = upstream.Close() // unused
 		return failed(refused)
 	}
@@ -151,5 +159,5 @@ func (c *Cluster) serve(client net.Conn, n *node) {
 		_ = client.Close() // the client sees that the broker is down
 		return
 	}
-	c.relay(client, upstream, n)
+	c.relay(client, upstream, n, c.intercept)
 }

@@ -6,6 +6,7 @@
 //
 //  1. Start a cluster with [New]. Pass [Cluster.Addrs] and [Cluster.DialContext] to the clients.
 //  2. Select an [Incident] with [Cluster.Inject]. The application's own requests trigger it.
+//     [Cluster.InjectAt] aims it at one client.
 //  3. Call [Cluster.Expect] for each unit of work that the application accepts, and
 //     [Cluster.Report] whenever the work takes effect.
 //  4. Check the result of [Cluster.Verdict].
@@ -30,5 +31,5 @@
 //
 // The brokers have the IDs 1 to 3, and each is in its own rack. A separate controller manages them,
 // and no incident affects it. Topics have three replicas and min.insync.replicas=2 by default. The
-// listeners use neither TLS nor SASL.
+// listeners use neither TLS nor SASL. [Config.Registry] adds a Schema Registry.
 package simtest

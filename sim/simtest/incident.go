@@ -63,7 +63,9 @@ type plan struct {
 	match func(x *exchange) string
 	// flexible is set if the incident also makes sense between two messages.
 	flexible bool
-	run      func(t *trigger) error
+	// strikes is set if the fault hits the trigger itself. Otherwise run calls advance when the fault occurs.
+	strikes bool
+	run     func(t *trigger) error
 }
 
 // trigger is the message that starts an incident. The relay holds the message until release.
@@ -84,7 +86,9 @@ func (t *trigger) release(forward bool) {
 
 // incident is an injected incident. The cluster's mutex guards its state.
 type incident struct {
-	name Incident
+	name   Incident
+	target string // a client ID, or a prefix with "*"; empty matches all clients
+	reach  reach
 	plan
 	skips, matched int
 	started        bool
@@ -93,13 +97,16 @@ type incident struct {
 }
 
 // Inject arms an incident and returns immediately. The incident starts at the first, second or
-// third request that matches it, as the seed determines. Call Inject after the test has written its
-// input, unless those writes should trigger the incident.
+// third request that matches it, as the seed determines. With seed 0, it starts at the first. Call
+// Inject after the test has written its input, or use [Cluster.InjectAt], unless those writes should
+// trigger the incident.
 //
 // Incidents run one at a time, in the order of the calls. Each is armed when the previous incident
 // has ended and all replicas are in sync again. Inject returns an error for an unknown name, and
 // that error also fails the verdict.
-func (c *Cluster) Inject(name Incident) error {
+func (c *Cluster) Inject(name Incident) error { return c.inject(name, "") }
+
+func (c *Cluster) inject(name Incident, target string) error {
 	c.mu.Lock()
 	position := len(c.incidents)
 	if position >= incidentsMax {
@@ -107,7 +114,10 @@ func (c *Cluster) Inject(name Incident) error {
 		return fmt.Errorf("cannot inject more than %d incidents", incidentsMax)
 	}
 	random := c.streams.Stream(fmt.Sprintf("incident/%d/%s", position, name))
-	in := &incident{name: name, skips: random.IntN(skipsMax + 1)}
+	in := &incident{name: name, target: target, skips: random.IntN(skipsMax + 1)}
+	if c.cfg.Seed == 0 { // a test without a seed may send a single request
+		in.skips = 0
+	}
 	var err error
 	if in.plan, err = c.plan(name, random); err != nil || name == None {
 		in.started, in.ended, in.err = true, time.Now(), err
@@ -115,6 +125,9 @@ func (c *Cluster) Inject(name Incident) error {
 	c.incidents = append(c.incidents, in)
 	text := fmt.Sprintf("%s: seed %d plans: at %s number %d, %s", name, c.cfg.Seed, in.trigger, in.skips+1, in.text)
 	c.mu.Unlock()
+	if target != "" {
+		text += fmt.Sprintf(" (aimed at client %q)", target)
+	}
 	if err == nil && name != None {
 		c.logf("%s", text)
 	}
@@ -165,6 +178,10 @@ func (c *Cluster) current() *incident {
 // intercept presents a message to the current incident. It blocks while the incident holds the
 // message, and reports whether to forward it.
 func (c *Cluster) intercept(x exchange) bool {
+	if x.frame == nil {
+		c.noteClient(x.clientID)
+		c.noteMember(&x)
+	}
 	c.awaitResume(x.clientID, false)
 	if t := c.offer(x); t != nil {
 		return <-t.decision
@@ -177,7 +194,7 @@ func (c *Cluster) offer(x exchange) *trigger {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	in := c.current()
-	if in == nil || in.started || x.request == nil {
+	if in == nil || in.started || x.request == nil || !in.aimsAt(x.clientID) {
 		return nil
 	}
 	subject := in.match(&x)
@@ -187,6 +204,9 @@ func (c *Cluster) offer(x exchange) *trigger {
 	t := &trigger{exchange: x, subject: subject, decision: make(chan bool, 1)}
 	if in.matched++; in.matched > in.skips {
 		if in.started = c.spawnLocked(func() { c.play(in, t) }); in.started {
+			if in.strikes {
+				in.reach = reached
+			}
 			return t
 		}
 	} else if in.flexible {
@@ -205,6 +225,9 @@ func (c *Cluster) playIfIdle(in *incident, last *trigger, matched int) {
 	c.mu.Lock()
 	idle := in.matched == matched && c.ledger.pending > 0
 	in.started = in.started || idle
+	if idle && in.strikes {
+		in.reach = exposed
+	}
 	c.mu.Unlock()
 	if idle {
 		c.logf("%s: starting early, because no further %s occurred within %v", in.name, in.trigger, triggerTimeout)
@@ -229,11 +252,14 @@ func (c *Cluster) play(in *incident, t *trigger) {
 	in.ended, in.err = time.Now(), err
 }
 
-// problem returns the reason why an incident has not run completely, or nil.
-func (in *incident) problem() error {
+// problem returns the reason why an incident has not run completely, or nil. The caller must hold mu.
+func (c *Cluster) problem(in *incident) error {
+	missed := c.missed(in)
 	switch {
 	case in.err != nil:
 		return fmt.Errorf("incident %s failed: %w", in.name, in.err)
+	case missed != nil:
+		return missed
 	case !in.started:
 		return fmt.Errorf("incident %s never started: it waited for %s number %d, but saw %d", in.name, in.trigger, in.skips+1, in.matched)
 	case in.ended.IsZero():
@@ -242,15 +268,18 @@ func (in *incident) problem() error {
 	return nil
 }
 
-// unchecked returns the problems of the incidents, unless a verdict has reported them. A test may
-// end during an incident.
-func (c *Cluster) unchecked() error {
+// Unchecked returns an error for each incident that failed, never started or never reached its client,
+// unless a verdict has reported it. A test may end during an incident. Call Unchecked after
+// [Cluster.Close], as [New] does.
+func (c *Cluster) Unchecked() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var problems []error
-	for _, in := range c.incidents {
-		if !c.judged && !errors.Is(in.err, errClosed) {
-			problems = append(problems, in.problem())
+	for _, in := range c.incidents[c.judged:] {
+		if errors.Is(in.err, errClosed) {
+			problems = append(problems, c.missed(in))
+		} else {
+			problems = append(problems, c.problem(in))
 		}
 	}
 	return errors.Join(problems...)

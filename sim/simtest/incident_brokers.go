@@ -87,6 +87,7 @@ func (c *Cluster) matchAck(x *exchange) string {
 func (c *Cluster) planLostAck() plan {
 	return plan{
 		trigger: "acknowledged write", match: c.matchAck, text: "close the connection instead of responding",
+		strikes: true,
 		run: func(t *trigger) error {
 			c.logf("%s: broker %d stored a write in %s, and client %q lost the connection before the acknowledgement", LostAck, t.node.id, t.subject, t.clientID)
 			t.release(false)
@@ -99,6 +100,7 @@ func (c *Cluster) planLeaderKilled(random *rand.Rand) plan {
 	down := between(random, 3*time.Second, 6*time.Second)
 	return plan{
 		trigger: writeOrRead, match: c.matchWriteOrRead, flexible: true, text: fmt.Sprintf("kill the leader for %v", down),
+		strikes: true,
 		run: func(t *trigger) error {
 			t.node.crash(simcore.Kill)
 			t.release(false)
@@ -112,6 +114,7 @@ func (c *Cluster) planZoneLost(random *rand.Rand) plan {
 	down := between(random, 10*time.Second, 20*time.Second)
 	return plan{
 		trigger: writeOrRead, match: c.matchWriteOrRead, flexible: true, text: fmt.Sprintf("cut the power of the leader's zone for %v", down),
+		strikes: true,
 		run: func(t *trigger) error {
 			t.node.crash(simcore.PowerLoss)
 			c.logf("%s: zone-%d lost power with broker %[2]d, the leader of %s, which client %q was using", ZoneLost, t.node.id, t.subject, t.clientID)
@@ -134,6 +137,7 @@ func (c *Cluster) planRollingRestart(random *rand.Rand) plan {
 				}
 				n := c.brokers[i]
 				n.stop()
+				c.advance(exposed)
 				c.logf("%s: stopped broker %d", RollingRestart, n.id)
 				if err := c.restart(RollingRestart, n, down); err != nil {
 					return err

@@ -103,6 +103,7 @@ func (c *Cluster) planCoordinatorMoved(random *rand.Rand) plan {
 	}
 	return plan{
 		trigger: "offset commit", match: func(x *exchange) string { return c.matchCommit(x, stored) }, text: text,
+		strikes: true,
 		run: func(t *trigger) error {
 			group, to := t.subject, c.brokers[(t.node.id-1+step)%brokerCount]
 			if err := c.electOther(offsetsPartition(c.controller.image(), group), to); err != nil {
@@ -195,7 +196,9 @@ func (c *Cluster) pauseConsumer(t *trigger, extra time.Duration) error {
 	defer close(p.resumed)
 	defer c.setPause(nil)
 	t.release(true)
-	c.logf("%s: paused client %q of group %q %s", ConsumerPaused, t.clientID, m.group, c.beginPause(p))
+	where := c.beginPause(p)
+	c.advance(reached) // the next check fails the incident if the client has left
+	c.logf("%s: paused client %q of group %q %s", ConsumerPaused, t.clientID, m.group, where)
 	if _, clientIDs, err := c.describe(m); err == nil && !slices.Contains(clientIDs, t.clientID) {
 		return fmt.Errorf("client %q left group %q before the pause", t.clientID, m.group)
 	}

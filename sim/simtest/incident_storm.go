@@ -36,6 +36,7 @@ func (c *Cluster) planRebalanceStorm(random *rand.Rand) plan {
 				if _, clientIDs, err := c.describe(m); err == nil && len(clientIDs) == 0 && round == 1 {
 					return fmt.Errorf("all members left group %q before the first rebalance", m.group)
 				}
+				c.advance(exposed)
 				if err := c.visit(m, round, stay); err != nil {
 					return fmt.Errorf("cannot join group %q: %w", m.group, err)
 				}

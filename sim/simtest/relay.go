@@ -33,15 +33,18 @@ type exchange struct {
 	frame    []byte       // the response; nil until it arrives
 }
 
+// interceptor sees a message, and reports whether to forward it. It may block.
+type interceptor func(exchange) bool
+
 // relay forwards the messages between a client and a broker until either closes the connection.
 // Incidents see every message, and can delay it or close the connection instead.
-func (c *Cluster) relay(client net.Conn, upstream transport.Conn, n *node) {
+func (c *Cluster) relay(client net.Conn, upstream transport.Conn, n *node, intercept interceptor) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()
 	inFlight := make(chan exchange, inFlightMax)
 	for _, forward := range []func(){
-		func() { c.forwardRequests(ctx, client, upstream, n, inFlight) },
-		func() { c.forwardResponses(ctx, client, upstream, inFlight) },
+		func() { c.forwardRequests(ctx, client, upstream, n, inFlight, intercept) },
+		func() { c.forwardResponses(ctx, client, upstream, inFlight, intercept) },
 	} {
 		c.wg.Go(func() { // the caller is in wg too, so Close is still waiting
 			defer cancel()
@@ -52,7 +55,9 @@ func (c *Cluster) relay(client net.Conn, upstream transport.Conn, n *node) {
 	_, _ = client.Close(), upstream.Close() // this only ends the two loops
 }
 
-func (c *Cluster) forwardRequests(ctx context.Context, client io.Reader, upstream io.Writer, n *node, inFlight chan<- exchange) {
+func (c *Cluster) forwardRequests(
+	ctx context.Context, client io.Reader, upstream io.Writer, n *node, inFlight chan<- exchange, intercept interceptor,
+) {
 	for {
 		frame, err := readFrame(client)
 		if err != nil {
@@ -60,8 +65,7 @@ func (c *Cluster) forwardRequests(ctx context.Context, client io.Reader, upstrea
 		}
 		x := exchange{node: n, sent: time.Now()}
 		x.clientID, x.request = decodeRequest(frame)
-		c.noteMember(&x)
-		if !c.intercept(x) {
+		if !intercept(x) {
 			return
 		}
 		if produce, ok := x.request.(*kmsg.ProduceRequest); !ok || produce.Acks != 0 {
@@ -77,7 +81,9 @@ func (c *Cluster) forwardRequests(ctx context.Context, client io.Reader, upstrea
 	}
 }
 
-func (c *Cluster) forwardResponses(ctx context.Context, client io.Writer, upstream io.Reader, inFlight <-chan exchange) {
+func (c *Cluster) forwardResponses(
+	ctx context.Context, client io.Writer, upstream io.Reader, inFlight <-chan exchange, intercept interceptor,
+) {
 	for {
 		frame, err := readFrame(upstream)
 		if err != nil {
@@ -92,7 +98,7 @@ func (c *Cluster) forwardResponses(ctx context.Context, client io.Writer, upstre
 		if x.frame = frame; x.isBusyPoll() && c.sleep(emptyFetchDelay) != nil {
 			return
 		}
-		if !c.intercept(x) {
+		if !intercept(x) {
 			return
 		}
 		if _, err := client.Write(frame); err != nil {

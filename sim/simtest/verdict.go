@@ -136,7 +136,7 @@ func (c *Cluster) Verdict(timeout time.Duration) Verdict {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.judged = true
+	c.judged = len(c.incidents)
 	v := c.ledger.verdict()
 	v.Seed, v.Log = c.cfg.Seed, append([]string{}, c.log...)
 	v.Inconclusive = append([]string{}, v.vacuous()...)
@@ -149,7 +149,7 @@ func (c *Cluster) Verdict(timeout time.Duration) Verdict {
 		note(fmt.Errorf("no incident was injected: inject %q for a run without faults", None))
 	}
 	for _, in := range c.incidents {
-		note(in.problem())
+		note(c.problem(in))
 	}
 	note(errors.Join(c.failures...))
 	if c.ledger.overflow {
