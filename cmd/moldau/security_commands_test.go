@@ -38,6 +38,7 @@ var commandArguments = map[string]string{
 	"mirror maker":         "FILE",
 	"demo":                 "--free-ports",
 	"sim serve":            "-- true",
+	"test-broker":          "",
 	"sql":                  "-e SELECT",
 	"start":                "--data data --listen 127.0.0.1:0 --controller-listen 127.0.0.1:0 --http 127.0.0.1:0",
 	"cluster safe-to-stop": "1",

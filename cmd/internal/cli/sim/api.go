@@ -41,7 +41,8 @@ func newHandler(cluster *simtest.Cluster, allow []simtest.Anomaly) http.Handler 
 		ClientID string `json:"client_id"`
 	}
 	type injection struct {
-		Incident string `json:"incident"`
+		Incident string  `json:"incident"`
+		ClientID *string `json:"client_id"`
 	}
 	mux := http.NewServeMux()
 	mux.Handle("POST /expect", post(checkEffect, func(e simtest.Effect) error { cluster.Expect(e.Key, e.ID); return nil }))
@@ -54,9 +55,17 @@ func newHandler(cluster *simtest.Cluster, allow []simtest.Anomaly) http.Handler 
 			if err := checkIncident(i.Incident); err != nil {
 				return fmt.Errorf("invalid incident %q: %w", i.Incident, err)
 			}
+			if i.ClientID != nil && *i.ClientID == "" {
+				return errors.New("field client_id must not be empty")
+			}
 			return nil
 		},
-		func(i injection) error { return cluster.Inject(simtest.Incident(i.Incident)) }))
+		func(i injection) error {
+			if i.ClientID == nil {
+				return cluster.Inject(simtest.Incident(i.Incident))
+			}
+			return cluster.InjectAt(simtest.Incident(i.Incident), *i.ClientID)
+		}))
 	mux.HandleFunc("GET /verdict", func(w http.ResponseWriter, r *http.Request) {
 		timeout, more, err := parseVerdictQuery(r)
 		if err != nil {
@@ -154,5 +163,7 @@ func reject(w http.ResponseWriter, err error) {
 func respond(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the client has disconnected
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(body) // the client has disconnected
 }

@@ -1,4 +1,4 @@
-// Package sim implements "moldau sim", which runs a simulated cluster for tests of applications.
+// Package sim implements "moldau test-broker" and "moldau sim", which run clusters in memory for tests of applications.
 package sim
 
 import (
@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -32,10 +31,11 @@ func Command(a *clikit.App) *cobra.Command {
 
 // options holds the flags of "sim serve".
 type options struct {
-	config                               simtest.Config
-	seed                                 int64
-	http                                 string
-	incidents, topics, properties, allow []string
+	clusterFlags
+	config           simtest.Config
+	seed             int64
+	http, clientID   string
+	incidents, allow []string
 }
 
 func serveCommand(a *clikit.App) *cobra.Command {
@@ -46,11 +46,16 @@ func serveCommand(a *clikit.App) *cobra.Command {
 
 The application declares its expected effects with POST /expect, and reports the
 effects that occur with POST /report. The verdict lists the lost, duplicated and
-reordered effects. It also fails if no effect was reported or an incident never started.
+reordered effects. It also fails if no effect was reported, or if an incident never
+started or never reached the client that it was aimed at.
 
 If a command is given, it runs with the addresses in MOLDAU_BROKERS and MOLDAU_SIM, and
 the verdict is printed when it exits. Otherwise the cluster runs until it is interrupted.
-The exit status is 0 only if the command and the verdict succeed.
+The exit status is 0 only if the command and the verdict succeed. With --registry,
+the command also gets MOLDAU_REGISTRY.
+
+With --exit-with-stdin, the cluster stops without a verdict. The exit status is then 1
+if an incident has failed or never occurred, unless GET /verdict has reported that.
 
 Incidents:
   lost-ack            a write is stored, but its acknowledgement is lost
@@ -69,17 +74,20 @@ The seed determines the plan of each incident, but not the timing of the applica
 	f := c.Flags()
 	f.Int64Var(&o.seed, "seed", 0, "seed that determines the plans of the incidents")
 	f.StringSliceVar(&o.incidents, "incident", nil, "incidents to inject one after the other (repeatable)")
-	f.StringArrayVar(&o.topics, "topic", nil, "topic to create, as name or name:partitions (repeatable)")
+	f.StringVar(&o.clientID, "incident-client", "", "client ID to aim --incident at; a final * matches any suffix")
 	f.StringSliceVar(&o.allow, "allow", nil, "anomalies that do not fail the verdict: lost, duplicated, reordered or unexpected")
 	f.DurationVar(&o.config.Settle, "settle", 5*time.Second, "time without new effects that the verdict waits for")
 	f.StringVar(&o.config.Listen, "listen", "127.0.0.1:0", "address of the first broker; the others use the next two ports, and port 0 selects free ports")
 	f.StringVar(&o.config.AdvertisedHost, "advertised-host", "", "host name that clients connect to (default: the host of --listen)")
 	f.StringVar(&o.http, "http", "127.0.0.1:0", "address of the HTTP API")
-	f.StringArrayVar(&o.properties, "set", nil, "set a broker property, as name=value (repeatable)")
+	o.register(f)
 	_ = c.RegisterFlagCompletionFunc("incident", cobra.FixedCompletions(incidentNames(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	c.RunE = func(c *cobra.Command, command []string) error {
 		if len(command) > 0 && c.ArgsLenAtDash() != 0 {
 			return clikit.Usagef("unexpected argument %q: put -- before the command to run", command[0])
+		}
+		if len(command) > 0 && o.exitWithStdin {
+			return clikit.Usagef("--exit-with-stdin cannot be used with a command, which inherits the standard input")
 		}
 		err := a.RejectSecurityFlags("the simulated cluster", "remove the flag")
 		if err != nil {
@@ -129,6 +137,9 @@ func (o *options) parse() ([]simtest.Anomaly, error) {
 			return nil, clikit.Usagef("invalid value %q for --incident: %v", name, err)
 		}
 	}
+	if o.clientID != "" && len(o.incidents) == 0 {
+		return nil, clikit.Usagef("--incident-client requires --incident")
+	}
 	if o.seed < 0 {
 		return nil, clikit.Usagef("invalid value \"%d\" for --seed: must be at least 0", o.seed)
 	}
@@ -142,25 +153,11 @@ func (o *options) parse() ([]simtest.Anomaly, error) {
 			return nil, clikit.Usagef("invalid value %q for --%s: must be host:port", f[1], f[0])
 		}
 	}
-	o.config.Topics, o.config.Properties = map[string]int{}, map[string]string{}
-	for _, text := range o.topics {
-		name, count, found := strings.Cut(text, ":")
-		if !found {
-			count = "1"
-		}
-		partitions, err := strconv.Atoi(count)
-		if err != nil || partitions < 1 {
-			return nil, clikit.Usagef("invalid value %q for --topic: must be name or name:partitions", text)
-		}
-		o.config.Topics[name] = partitions
+	var err error
+	if o.config.Topics, o.config.Properties, err = o.clusterFlags.parse(); err != nil {
+		return nil, err
 	}
-	for _, text := range o.properties {
-		name, value, found := strings.Cut(text, "=")
-		if !found || name == "" {
-			return nil, clikit.Usagef("invalid value %q for --set: must be name=value", text)
-		}
-		o.config.Properties[name] = value
-	}
+	o.config.Registry = o.registry
 	allow, err := parseAnomalies(o.allow)
 	if err != nil {
 		return nil, clikit.Usagef("invalid value for --allow: %v", err)
@@ -170,42 +167,41 @@ func (o *options) parse() ([]simtest.Anomaly, error) {
 
 // serve runs the cluster until the command exits or a signal arrives, and prints the verdict.
 func (o *options) serve(a *clikit.App, allow []simtest.Anomaly, command []string) error {
-	ctx, stopSignals := clikit.Interruptible()
+	ctx, stopSignals := o.lifetime(a)
 	defer stopSignals()
 	listener, err := net.Listen("tcp", o.http)
 	if err != nil {
 		return fmt.Errorf("cannot serve the HTTP API: %w", err)
 	}
 	defer listener.Close()
-	var logMu sync.Mutex
-	o.config.Logf = func(format string, args ...any) {
-		logMu.Lock()
-		defer logMu.Unlock()
-		fmt.Fprintf(a.Err, format+"\n", args...)
-	}
+	o.config.Logf = logTo(a.Err)
 	cluster, err := simtest.Start(o.config)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close() // the verdict includes its error
-	for _, name := range o.incidents {
-		if err := cluster.Inject(simtest.Incident(name)); err != nil {
-			return err
-		}
+	if err := o.inject(cluster); err != nil {
+		return err
 	}
 	server := &http.Server{Handler: newHandler(cluster, allow), ReadHeaderTimeout: time.Minute}
 	defer server.Close()
 	go func() { _ = server.Serve(listener) }() // it returns at Close
 
-	brokers, url := strings.Join(cluster.Addrs(), ","), "http://"+listener.Addr().String()
-	ready := fmt.Sprintf("ready kafka=%s http=%s", brokers, url)
+	at := addresses{strings.Join(cluster.Addrs(), ","), "http://" + listener.Addr().String(), cluster.RegistryURL()}
 	var commandErr error
-	if len(command) == 0 {
-		a.Printlnf("%s", ready)
+	switch {
+	case len(command) > 0:
+		o.config.Logf("%s", at.readyLine())
+		commandErr = runCommand(ctx, a, command, at.variables()...)
+	case a.JSON():
+		a.Printlnf("%s", at.json())
 		<-ctx.Done()
-	} else {
-		o.config.Logf("%s", ready)
-		commandErr = runCommand(ctx, a, command, "MOLDAU_BROKERS="+brokers, "MOLDAU_SIM="+url)
+	default:
+		a.Printlnf("%s", at.readyLine())
+		<-ctx.Done()
+	}
+	if o.exitWithStdin {
+		return errors.Join(cluster.Close(), cluster.Unchecked())
 	}
 	interrupted := ctx.Err() != nil
 	stopSignals() // a further signal ends the wait for the verdict
@@ -220,6 +216,18 @@ func (o *options) serve(a *clikit.App, allow []simtest.Anomaly, command []string
 		verdict.Inconclusive = append(verdict.Inconclusive, commandErr.Error())
 	}
 	return printVerdict(a, judge(verdict, allow))
+}
+
+// inject arms the incidents of the command line.
+func (o *options) inject(cluster *simtest.Cluster) (err error) {
+	for _, name := range o.incidents {
+		if o.clientID == "" {
+			err = errors.Join(err, cluster.Inject(simtest.Incident(name)))
+		} else {
+			err = errors.Join(err, cluster.InjectAt(simtest.Incident(name), o.clientID))
+		}
+	}
+	return err
 }
 
 // runCommand runs the application with additional environment variables.

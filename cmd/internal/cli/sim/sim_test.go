@@ -38,6 +38,10 @@ func TestAPI(t *testing.T) {
 			{"POST /inject", `{"incident": "lost-ack"}`, 204, ""},
 			{"GET /verdict?allow=duplicated", "", 409, "incident lost-ack never started"},
 
+			{"POST /inject", `{"incident": "lost-ack", "client_id": "a"}`, 204, ""},
+			{"GET /verdict", "", 409, `never reached client \"a\"`},
+
+			{"POST /inject", `{"incident": "lost-ack", "client_id": ""}`, 400, "client_id must not be empty"},
 			{"POST /report", `{"id": 2}`, 400, "field id must be a string"},
 			{"POST /report", `{"id": "2", "value": "x"}`, 400, "unknown field"},
 			{"POST /report", `[] []`, 400, "text follows"},
