@@ -130,10 +130,11 @@ karapace: ## run Karapace's integration tests against the Schema Registry and th
 
 ##@ Lint and generate
 
-lint: density vet ## make density, make vet, the policy tests, ESLint and tsc for the JavaScript, and mypy for the Python code
+lint: density vet ## make density, make vet, the policy tests, and the linters and type checkers for JavaScript, Python and Java
 	go test ./internal/lint
 	tools/js/lint
 	tools/python/lint
+	tools/java/lint
 
 density: ## check the width and the conditions of the Go and JavaScript lines that changed since the latest release (JS=0: only Go)
 	@cd tools && GOWORK=off go build -o ../bin/tools/density ./density
@@ -280,7 +281,7 @@ cross-ci: ## the same for wasip1 and darwin/arm64 only, which cover all platform
 	GOWORK=off GOOS=wasip1 GOARCH=wasm go build ./broker/... ./sim/guest
 	GOWORK=off GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/moldau
 
-dist: ## build archives, .deb, .rpm, container images and SBOMs in dist/ (TARGETS="linux/amd64", VERSION=1.2.3)
+dist: ## build archives, .deb, .rpm, container images, SBOMs, wheels, npm packages and jars in dist/ (TARGETS="linux/amd64", VERSION=1.2.3)
 	cd tools && GOWORK=off go build -o ../bin/tools/dist ./dist
 	@bin/tools/dist -targets "$(TARGETS)" $(if $(VERSION),-version $(VERSION))
 

@@ -21,6 +21,7 @@ jobs:
       artifact: packages
       files: |
         dist/moldau_*
+        dist/moldau-*
         dist/SHA256SUMS
 
   # Only this job may write, and it runs no code from the repository.
@@ -44,4 +45,4 @@ jobs:
           [[ $GITHUB_REF_NAME != *-* ]] || prerelease=true
           gh release create "$GITHUB_REF_NAME" --draft --prerelease="$prerelease" --verify-tag --title "Moldau ${GITHUB_REF_NAME#v}" \
             --notes "Read the [changelog]($source/CHANGELOG.md) and the [upgrade notes]($source/docs/upgrading.md)." \
-            moldau_* SHA256SUMS
+            moldau_* moldau-* SHA256SUMS

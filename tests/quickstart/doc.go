@@ -8,6 +8,7 @@
 //
 //   - An "sh" block is run. The blocks of a page share a node and a directory.
 //   - On the pages about a generated cluster, an "sh" block runs on test hosts under systemd.
+//   - On the page about application tests, an "sh" block runs in a new project. See wrappers_test.go.
 //   - A "bash" block is not run. Use it for commands that need a cluster, Docker
 //     or a second terminal.
 //   - A "go" block with a package clause is compiled. Blocks of one page with the

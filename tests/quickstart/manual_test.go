@@ -80,7 +80,7 @@ func pagesIn(t *testing.T, root string) map[string]string {
 func TestManual(t *testing.T) {
 	root, pages := manualPages(t)
 	for name, text := range pages {
-		withOwnTest := []string{pipelinePage, productionPage, rotationPage, restartPage, runbookPage}
+		withOwnTest := []string{pipelinePage, productionPage, rotationPage, restartPage, runbookPage, testingPage}
 		if slices.Contains(withOwnTest, name) || !strings.Contains(text, "\n```sh\n") {
 			continue
 		}

@@ -1,10 +1,11 @@
 // Command dist builds the release files for all platforms: archives, Debian and Red Hat packages,
-// and a container image. It needs neither root nor Docker.
+// a container image, and the test packages for Python, Node.js and Java. It needs neither root nor Docker.
 //
 //	moldau_VERSION_OS_ARCH.tar.gz   the binary, Kafka's tools, license, configuration and systemd unit
 //	moldau_VERSION_ARCH.deb, .rpm   the same as packages, which also create a user
 //	moldau_VERSION_ARCH.image.tar   for `docker load`
 //	moldau_VERSION_OS_ARCH.cdx.json the SBOM of the binary
+//	moldau-*.whl, .tgz, .jar        the wrappers of broker/brokertest, with the binary
 //	SHA256SUMS
 //
 // Each archive, package and image contains the SBOM and the licenses of the third-party code.
@@ -23,6 +24,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/tools/dist/inventory"
+	"github.com/moldau/moldau/tools/dist/wrappers"
 )
 
 const files = "tools/dist/files"
@@ -40,6 +42,8 @@ type release struct {
 	commit  string
 	date    time.Time // the commit's date, so that builds are reproducible
 	tools   []string  // the names of the links to Kafka's tools
+
+	binaries []wrappers.Binary // of the targets that are written
 }
 
 func main() {
@@ -86,6 +90,10 @@ func run(out, version string, targets []string) error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
+	err = wrappers.Release{Root: ".", Out: out, Version: r.version, Date: r.date, Log: os.Stdout}.Write(r.binaries)
+	if err != nil {
+		return err
+	}
 	return r.sums()
 }
 
@@ -107,6 +115,7 @@ func (r *release) write(t target) error {
 	if err != nil {
 		return err
 	}
+	r.binaries = append(r.binaries, wrappers.Binary{Target: t.os + "/" + t.arch, Path: binary, Documents: documents})
 	if err := r.archive(t, binary, documents); err != nil {
 		return fmt.Errorf("archive: %w", err)
 	}

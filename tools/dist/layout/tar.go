@@ -17,16 +17,21 @@ type Entry struct {
 	Owner int    // user and group id
 }
 
+// Content returns the contents of a file.
+func (e Entry) Content() ([]byte, error) {
+	if e.From != "" {
+		return os.ReadFile(e.From)
+	}
+	return []byte(e.Text), nil
+}
+
 // WriteTar writes a reproducible tar archive.
 func WriteTar(w io.Writer, date time.Time, entries []Entry) error {
 	out := tar.NewWriter(w)
 	for _, e := range entries {
-		content := []byte(e.Text)
-		if e.From != "" {
-			var err error
-			if content, err = os.ReadFile(e.From); err != nil {
-				return err
-			}
+		content, err := e.Content()
+		if err != nil {
+			return err
 		}
 		header := &tar.Header{Name: e.Name, Mode: e.Mode, Size: int64(len(content)), ModTime: date, Uid: e.Owner, Gid: e.Owner, Typeflag: tar.TypeReg}
 		if e.Name[len(e.Name)-1] == '/' {
