@@ -42,7 +42,7 @@ func (r *release) archive(t target, binary string, documents layout.Documents) e
 
 // sums writes the checksums of all release files.
 func (r *release) sums() error {
-	names, err := filepath.Glob(filepath.Join(r.out, "moldau[_-]*"))
+	names, err := filepath.Glob(filepath.Join(r.out, "moldau*"))
 	if err != nil {
 		return err
 	}
