@@ -68,12 +68,13 @@ func (o *options) validate() error {
 // does not have. It would otherwise break the cluster, or be ignored silently.
 func isReserved(name string) bool {
 	prefixes := []string{
-		"node.id", "broker.id", "process.roles", "log.dir", "metadata.log.dir", "listener", "advertised.listeners",
+		"node.id", "broker.id", "process.roles", "log.dirs", "metadata.log.dir", "listener", "advertised.listeners",
 		"controller.listener", "controller.quorum.voters", "controller.quorum.bootstrap", "inter.broker.listener",
 		"security.inter.broker", "ssl.", "sasl.", "moldau.store.", "moldau.replication.store.", "moldau.encryption.",
 		"moldau.http.", "moldau.audit.", "moldau.service",
 	}
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+	matches := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return name == "log.dir" || slices.ContainsFunc(prefixes, matches)
 }
 
 // defaults returns the properties that Property may override.
@@ -91,7 +92,9 @@ func (o *options) defaults() map[string]string {
 	}
 	// These members learn of a new assignment only at a heartbeat.
 	for _, kind := range []string{"consumer", "share", "streams"} {
-		all["group."+kind+".assignment.interval.ms"] = "0"
+		if o.properties["group."+kind+".min.assignment.interval.ms"] == "" {
+			all["group."+kind+".assignment.interval.ms"] = "0"
+		}
 		if o.properties["group."+kind+".min.heartbeat.interval.ms"] == "" {
 			all["group."+kind+".min.heartbeat.interval.ms"] = "1"
 			all["group."+kind+".heartbeat.interval.ms"] = "500"

@@ -8,9 +8,16 @@
 package registrytest
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"net"
 	"os"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/java/properties"
@@ -53,6 +60,9 @@ func Start(brokers []string, logf func(format string, args ...any)) (*Registry, 
 	if logf == nil {
 		logf = func(string, ...any) {}
 	}
+	if err := createTopic(brokers); err != nil {
+		return nil, fmt.Errorf("cannot create the registry's topic at %q: %w", brokers, err)
+	}
 	running, err := service.Start(registry.Service(), []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(brokers, ",")},
 		{Name: "listeners", Value: "http://127.0.0.1:0"},
@@ -65,6 +75,24 @@ func Start(brokers []string, logf func(format string, args ...any)) (*Registry, 
 		return nil, err
 	}
 	return &Registry{running}, nil
+}
+
+// createTopic creates the registry's topic. A registry that creates it takes a second longer to start.
+func createTopic(brokers []string) error {
+	if len(brokers) == 0 {
+		return errors.New("no broker given")
+	}
+	client, err := kadm.NewOptClient(kgo.SeedBrokers(brokers...), kgo.DisableClientMetrics())
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	compacted := map[string]*string{"cleanup.policy": new("compact")}
+	_, err = client.CreateTopic(context.Background(), 1, -1, compacted, "_schemas")
+	if errors.Is(err, kerr.TopicAlreadyExists) {
+		return nil
+	}
+	return err
 }
 
 // URL returns the registry's address, for schema.registry.url.

@@ -24,8 +24,8 @@ func TestRegistryStoresASchema(t *testing.T) {
 }
 
 func TestFailedStartNamesTheCause(t *testing.T) {
-	_, err := registrytest.Start([]string{"a:b:c"}, nil)
-	if err == nil || !strings.Contains(err.Error(), "invalid broker") {
+	_, err := registrytest.Start(nil, nil)
+	if err == nil || !strings.Contains(err.Error(), "no broker given") {
 		t.Errorf("got %v", err)
 	}
 }

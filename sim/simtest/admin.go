@@ -69,10 +69,14 @@ func codeError(code int16, message *string) error {
 
 // createTopics creates the topics of the configuration.
 func (c *Cluster) createTopics() error {
-	if len(c.cfg.Topics) == 0 {
-		return nil
-	}
 	request := kmsg.NewPtrCreateTopicsRequest()
+	if _, given := c.cfg.Topics[schemasTopic]; c.cfg.Registry && !given {
+		// A registry that creates its topic takes a second longer to start.
+		request.Topics = append(request.Topics, kmsg.CreateTopicsRequestTopic{
+			Topic: schemasTopic, NumPartitions: 1, ReplicationFactor: brokerCount,
+			Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: new("compact")}},
+		})
+	}
 	for _, name := range slices.Sorted(maps.Keys(c.cfg.Topics)) {
 		count := c.cfg.Topics[name]
 		if count < 1 || count > partitionsMax {
@@ -85,6 +89,9 @@ func (c *Cluster) createTopics() error {
 			})
 		}
 		request.Topics = append(request.Topics, topic)
+	}
+	if len(request.Topics) == 0 {
+		return nil
 	}
 	response, err := call[*kmsg.CreateTopicsResponse](c, c.brokers[0], 7, request)
 	if err != nil {

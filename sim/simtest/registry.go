@@ -16,8 +16,12 @@ import (
 	"github.com/moldau/moldau/registry"
 )
 
-// registryAddress is the registry's address unless Config.Listen is set.
-const registryAddress = "registry.invalid:8081"
+const (
+	// registryAddress is the registry's address unless Config.Listen is set.
+	registryAddress = "registry.invalid:8081"
+	// schemasTopic is the registry's default topic.
+	schemasTopic = "_schemas"
+)
 
 // RegistryURL returns the URL of the Schema Registry, or "" unless Config.Registry is set. Without
 // Config.Listen, an HTTP client needs [Cluster.DialContext] in its transport.

@@ -64,7 +64,7 @@ class _Cluster:
             command.append(f"--set={name}={json.dumps(value) if isinstance(value, bool) else value}")
         pipe = subprocess.PIPE
         try:
-            self._process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, encoding="utf-8")
+            self._process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, errors="replace")
         except OSError as error:
             raise MoldauError(f"cannot run moldau: {error}") from None
         self._closed = False
