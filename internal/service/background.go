@@ -5,9 +5,14 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/moldau/moldau/internal/java/properties"
 )
+
+// backgroundStartTimeout limits Start. A service retries many errors indefinitely, but a test must fail.
+const backgroundStartTimeout = time.Minute
 
 // Background is a service that runs on goroutines of the caller's process, for users' tests.
 type Background struct {
@@ -29,8 +34,11 @@ func Start(def Definition, given []properties.Property, edges Edges, logf func(s
 	ctx, stop := context.WithCancel(context.Background())
 	b := &Background{stop: stop, exited: make(chan struct{})}
 	ready := make(chan string, 1)
+	var lastWarning atomic.Value
+	lastWarning.Store("none")
 	log := lineWriter(func(line string) {
 		if ctx.Err() == nil {
+			lastWarning.Store(line)
 			logf("%s: %s", def.Name, line)
 		}
 	})
@@ -43,7 +51,13 @@ func Start(def Definition, given []properties.Property, edges Edges, logf func(s
 			b.err = fmt.Errorf("%s failed: %w", def.Name, err)
 		}
 	}()
+	late := edges.Clock.NewTimer(backgroundStartTimeout)
+	defer late.Stop()
 	select {
+	case <-late.C():
+		_ = b.Close() // the warning names the cause
+		return nil, fmt.Errorf("%s did not start within %v; its last warning: %s",
+			def.Name, backgroundStartTimeout, lastWarning.Load())
 	case b.URL = <-ready:
 		return b, nil
 	case <-b.exited:

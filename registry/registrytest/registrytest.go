@@ -66,6 +66,7 @@ func Start(brokers []string, logf func(format string, args ...any)) (*Registry, 
 	running, err := service.Start(registry.Service(), []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(brokers, ",")},
 		{Name: "listeners", Value: "http://127.0.0.1:0"},
+		{Name: "kafkastore.init.timeout.ms", Value: "2000"}, // the brokers are ready, so an error is permanent
 	}, service.Edges{
 		Clock: sysclock.New(), Entropy: sysclock.Entropy{}, ReadFile: os.ReadFile, Hostname: "localhost",
 		Dial:   new(net.Dialer).DialContext,

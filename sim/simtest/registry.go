@@ -55,7 +55,8 @@ func (c *Cluster) startRegistry() (err error) {
 		{Name: "bootstrap.servers", Value: strings.Join(c.Addrs(), ",")},
 		{Name: "listeners", Value: "http://" + address},
 		{Name: "host.name", Value: cmp.Or(c.cfg.AdvertisedHost, host)},
-		{Name: "kafkastore.timeout.ms", Value: "60000"}, // a write outlasts an incident
+		{Name: "kafkastore.timeout.ms", Value: "60000"},     // a write outlasts an incident
+		{Name: "kafkastore.init.timeout.ms", Value: "2000"}, // the brokers are ready, so an error is permanent
 	}, edges, c.logf)
 	return err
 }

@@ -53,14 +53,16 @@ func runTestBroker(a *clikit.App, flags *clusterFlags, nodes int) (err error) {
 	}
 	ctx, stop := flags.lifetime(a)
 	defer stop()
-	b, err := brokertest.Start(options...)
+	b, err := unlessStopped(ctx, func() (*brokertest.Broker, error) { return brokertest.Start(options...) })
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
 	at := addresses{Kafka: strings.Join(b.Addrs(), ",")}
 	if flags.registry {
-		registry, startErr := registrytest.Start(b.Addrs(), logf)
+		registry, startErr := unlessStopped(ctx, func() (*registrytest.Registry, error) {
+			return registrytest.Start(b.Addrs(), logf)
+		})
 		if startErr != nil {
 			return startErr
 		}

@@ -3,11 +3,13 @@ package sim
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/spf13/cobra"
 
@@ -62,6 +64,8 @@ func TestCommandsPrintTheirAddresses(t *testing.T) {
 
 func TestFailuresHaveACause(t *testing.T) {
 	for line, want := range map[string]string{
+		"test-broker --registry --topic _schemas:3":                       "registry failed: cannot use",
+		"sim serve --registry --topic _schemas:3":                         "registry failed: cannot use",
 		"test-broker --nodes 10":                                          "must be between 1 and 9",
 		"test-broker --set no.such=1":                                     "unknown broker property no.such",
 		"sim serve --incident-client a":                                   "requires --incident",
@@ -72,4 +76,18 @@ func TestFailuresHaveACause(t *testing.T) {
 			t.Errorf("%s: exit %d: %s", line, status, stderr)
 		}
 	}
+}
+
+func TestStopEndsAHangingStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		_, err := unlessStopped(ctx, func() (*int, error) {
+			stop()
+			<-t.Context().Done()
+			return nil, nil
+		})
+		if err == nil {
+			t.Error("the start succeeded")
+		}
+	})
 }

@@ -3,11 +3,13 @@ package sim
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -65,6 +67,29 @@ func (c *clusterFlags) lifetime(a *clikit.App) (context.Context, context.CancelF
 		_, _ = io.Copy(io.Discard, a.In) // an error also ends the input
 	}()
 	return ctx, stop
+}
+
+// startGrace is the time that a start may take after the command was told to stop.
+const startGrace = 5 * time.Second
+
+// unlessStopped returns the result of start. It abandons a start that outlasts ctx by startGrace, and the
+// command must then exit.
+func unlessStopped[T any](ctx context.Context, start func() (*T, error)) (*T, error) {
+	var started *T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		started, err = start()
+		done <- err
+	}()
+	abandoned := make(chan struct{})
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(startGrace, func() { close(abandoned) }) })()
+	select {
+	case err := <-done:
+		return started, err
+	case <-abandoned:
+		return nil, errors.New("stopped before the cluster was ready")
+	}
 }
 
 // logTo returns a function that writes lines to w. It may be called concurrently.

@@ -175,7 +175,7 @@ func (o *options) serve(a *clikit.App, allow []simtest.Anomaly, command []string
 	}
 	defer listener.Close()
 	o.config.Logf = logTo(a.Err)
-	cluster, err := simtest.Start(o.config)
+	cluster, err := unlessStopped(ctx, func() (*simtest.Cluster, error) { return simtest.Start(o.config) })
 	if err != nil {
 		return err
 	}
