@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-// measureEnv enables the measurements that docs/reference/iceberg.md quotes. They take many minutes.
+// measureEnv enables the measurements of large tables, which take many minutes.
 const measureEnv = "ICEBERG_MEASURE"
 
 func measuredLake(t *testing.T) *lake {
