@@ -64,7 +64,7 @@ func clientChecks() []check {
 		{
 			id: "dead-letters-stuck", severity: Warning, alerts: "MoldauDeadLettersStuck", page: "queues", manual: "use-a-topic-as-a-queue.md",
 			when:   "As many records wait for a dead-letter topic as at a check five seconds earlier.",
-			remedy: "Create the topic in the log event dead-letters-failed, with errors.deadletterqueue.group.enable=true. The command lists the groups.",
+			remedy: "Fix the cause in the log event dead-letters-failed. The command lists the groups.",
 			metric: "moldau_share_records",
 			each:   deadLettersStuck,
 		},

@@ -26,6 +26,8 @@ import (
 const (
 	// deadLetterProperty is the topic property that allows share groups to write to a topic.
 	deadLetterProperty = "errors.deadletterqueue.group.enable"
+	// copyProperty is the group property that decides whether dead letters contain their records.
+	copyProperty = "errors.deadletterqueue.copy.record.enable"
 	// deadLetterBytes is the size of a read of the original records.
 	deadLetterBytes = 1 << 20
 	// deadLetterRetryMax is the longest pause between two attempts to write dead letters.
@@ -95,23 +97,36 @@ func (p *partition) forwardSome(set *settings, letters []window.DeadLetter) (las
 	if err != nil {
 		return 0, 0, err
 	}
-	b := letterBatch{p: p, letters: letters, copies: p.copies(set), limit: limit, fillTo: limit}
+	copies, err := p.copyRule(set)
+	if err != nil {
+		return 0, 0, err
+	}
+	b := letterBatch{p: p, letters: letters, copies: copies, limit: limit, fillTo: limit}
+	var options batch.BuilderOptions
 	for {
-		b.builder, b.now, b.last, b.full = batch.NewBuilder(batch.BuilderOptions{}), p.s.cfg.Clock.Wall(), 0, false
+		b.builder, b.now, b.last, b.full = batch.NewBuilder(options), p.s.cfg.Clock.Wall(), 0, false
 		if err := b.fill(); err != nil || b.builder.Count() == 0 {
 			return b.last, 0, err
 		}
 		written = int64(b.builder.Count())
-		raw, err := b.builder.Build(nil)
+		raw, err := b.builder.Build(batch.NewCodecs(batch.Limits{}))
 		if err != nil {
 			return 0, 0, err
 		}
-		err = p.s.produce(topic, p.key.Partition%int32(topic.NumPartitions()), raw)
+		err = kafka.ErrMessageTooLarge
+		if len(raw) <= limit || copies != copyAll {
+			err = p.s.produce(topic, p.key.Partition%int32(topic.NumPartitions()), raw)
+		}
 		// The topic's leader can have lower limits than this broker, and also limits a batch to a segment.
 		isTooLarge := errors.Is(err, kafka.ErrMessageTooLarge) || errors.Is(err, kafka.ErrRecordListTooLarge)
 		switch {
 		case isTooLarge && written > 1:
 			b.fillTo = len(raw) / 2
+		case isTooLarge && copies == copyAll && options.Compression.Codec == batch.CodecNone:
+			options.Compression = batch.Compression{Codec: batch.CodecZstd, Level: 9} // its producer may have compressed it
+		case isTooLarge && copies == copyAll:
+			return 0, 0, fmt.Errorf("%w: a copy has %d bytes: raise the topic's max.message.bytes and "+
+				"segment.bytes, or set %s=false on the group", err, len(raw), copyProperty)
 		case isTooLarge && len(raw) <= b.limit:
 			b.limit = len(raw) - 1
 		default:
@@ -147,7 +162,7 @@ func (s *Service) produce(topic *metaimage.Topic, partition int32, raw []byte) e
 type letterBatch struct {
 	p       *partition
 	letters []window.DeadLetter
-	copies  bool
+	copies  copyRule
 	limit   int // the size of a batch with one copy
 	fillTo  int // the size of a batch with several letters
 	now     int64
@@ -229,15 +244,14 @@ func (b *letterBatch) letterFrom(offset int64) *window.DeadLetter {
 	return &b.letters[i]
 }
 
-// add adds the dead letter of a record, if it has one. A record that is too large for the topic is
-// not copied.
+// add adds the dead letter of a record, if it has one.
 func (b *letterBatch) add(r *batch.Record) {
 	l := b.letterFrom(r.Offset)
 	if b.full || l == nil || l.First > r.Offset {
 		return
 	}
 	letter := batch.NewRecord{Timestamp: b.now, Headers: b.context(l, r.Offset)}
-	if b.copies {
+	if b.copies != copyNone {
 		letter = b.withCopy(letter, r)
 	}
 	if isBare := letter.Key == nil && letter.Value == nil && len(letter.Headers) == contextHeaders; isBare {
@@ -254,7 +268,7 @@ func (b *letterBatch) add(r *batch.Record) {
 	b.err = cmp.Or(b.err, b.builder.Append(letter))
 }
 
-// withCopy returns a letter with the content of its record, or with a note if that is too large.
+// withCopy returns a letter with the content of its record, or with a note if the rule omits it.
 func (b *letterBatch) withCopy(letter batch.NewRecord, r *batch.Record) batch.NewRecord {
 	whole := batch.NewRecord{Timestamp: b.now, Key: r.Key, Value: r.Value}
 	for it := r.Headers(); ; {
@@ -267,7 +281,7 @@ func (b *letterBatch) withCopy(letter batch.NewRecord, r *batch.Record) batch.Ne
 		}
 	}
 	whole.Headers = append(whole.Headers, letter.Headers...)
-	if batch.HeaderSize+batch.RecordSize(0, whole) <= b.limit {
+	if b.copies == copyAll || batch.HeaderSize+batch.RecordSize(0, whole) <= b.limit {
 		return whole
 	}
 	message := &letter.Headers[contextHeaders-1]

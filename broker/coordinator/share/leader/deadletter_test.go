@@ -1,7 +1,9 @@
 package leader
 
 import (
+	"encoding/hex"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -135,5 +137,55 @@ func TestDeadLettersFitLeadersLimit(t *testing.T) {
 		w.wantAck(a, acks(0, window.Reject, window.Reject, window.Reject), kafka.ErrNone)
 		w.wantLetters(letter(`""`, 0, 1, rejected+" The record was too large to copy.")+topicID+stamp,
 			letter(`"vvvvvvvvvv"`, 1, 1, rejected), letter(`"vvvvvvvvvv"`, 2, 1, rejected))
+	})
+}
+
+// withDefaultLetters enables the default dead letters at the level that copies records.
+func (w *world) withDefaultLetters(topic string, properties config.Map) {
+	w.configure(metaimage.ResourceBroker, "", config.Map{"moldau.share.dead.letters.enable": "true"})
+	w.apply(metaimage.Level(clusterlevel.Version06).Record(metaimage.LevelNewest.MetadataVersion()))
+	w.createTopic(topic, 2)
+	properties[deadLetterProperty] = "true"
+	w.configure(metaimage.ResourceTopic, topic, properties)
+}
+
+// By default, a large record is compressed. If that is not enough, it waits until the topic accepts it.
+func TestDefaultLettersKeepLargeRecords(t *testing.T) {
+	run(t, nil, func(w *world) {
+		w.withDefaultLetters("jobs-share-dlq", config.Map{"max.message.bytes": "1000"})
+		noise := make([]byte, 2000)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+		a := w.open("a")
+		w.produce(strings.Repeat("v", 5000), "0123456789"+hex.EncodeToString(noise), "small")
+		w.wantFetch(a, "0-2#1")
+		w.wantAck(a, acks(0, window.Reject, window.Reject, window.Reject), kafka.ErrNone)
+		w.pass(2 * time.Second)
+		compressed := letter(`"vvvvvvvvvv"`, 0, 1, rejected)
+		w.wantLetters(compressed)
+		w.wantEvents("dead-letters-failed [target=jobs-share-dlq")
+
+		w.configure(metaimage.ResourceTopic, "jobs-share-dlq", config.Map{"max.message.bytes": "10000"})
+		w.pass(deadLetterRetryMax)
+		w.wantLetters(compressed, letter(`"0123456789"`, 1, 1, rejected), letter(`"small"`, 2, 1, rejected))
+		w.wantStoredStart(3)
+		w.wantEvents("dead-letters-resumed")
+	})
+}
+
+// A source whose name the dead-letter topic cannot have needs a decision about copies.
+func TestDefaultLettersOfUnusualNames(t *testing.T) {
+	run(t, nil, func(w *world) {
+		w.withDefaultLetters("jobs-share-dlq", config.Map{})
+		undecided := w.s.settingsOf("g")
+		w.configure(metaimage.ResourceGroup, "g", config.Map{copyProperty: "true"})
+		for _, name := range []string{"__jobs", strings.Repeat("j", 240)} {
+			p := &partition{s: w.s, topic: name}
+			if _, err := p.copyRule(undecided); err == nil || !strings.Contains(err.Error(), copyProperty) {
+				t.Errorf("%s without a decision: %v", name, err)
+			}
+			if rule, err := p.copyRule(w.s.settingsOf("g")); rule != copyFitting || err != nil {
+				t.Errorf("%s with a decision: %v, %v", name, rule, err)
+			}
+		}
 	})
 }

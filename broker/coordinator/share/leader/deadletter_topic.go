@@ -26,14 +26,29 @@ const letterRetentionMin = 7 * 24 * time.Hour
 // letterOverhead is the size by which a dead letter may exceed its record. A group ID can take half of it.
 const letterOverhead = 64 << 10
 
-// copies reports whether the partition's dead letters contain their records. The ACLs and masks of a source
-// guard its default topic, but only if that topic has the source's whole name, and not on version 0.5.0.
-func (p *partition) copies(set *settings) bool {
-	if !set.DeadLetterCopyUndecided {
-		return set.DeadLetterCopyRecord
-	}
+// copyRule says whether dead letters contain their records.
+type copyRule uint8
+
+const (
+	copyNone    copyRule = iota
+	copyFitting          // as in Kafka, a record that is too large for the topic is not copied
+	copyAll              // a record that cannot be copied waits, because its original may be deleted
+)
+
+// copyRule returns the rule for the partition's dead letters. The ACLs and masks of a source guard its default
+// topic, but only if that topic has the source's whole name, and not on version 0.5.0.
+func (p *partition) copyRule(set *settings) (copyRule, error) {
 	source, _ := shareapi.DeadLetterSource(p.deadLetterName(set))
-	return source == p.topic && p.s.cfg.Manager.Image().Level() >= clusterlevel.Version06
+	switch {
+	case !set.DeadLetterCopyUndecided && set.DeadLetterCopyRecord:
+		return copyFitting, nil
+	case !set.DeadLetterCopyUndecided, p.s.cfg.Manager.Image().Level() < clusterlevel.Version06:
+		return copyNone, nil
+	case source != p.topic:
+		return copyNone, errors.New("the source's ACLs cannot protect copies in a topic with this name: " +
+			"restrict its readers and set " + copyProperty + "=true on the group, or set it to false")
+	}
+	return copyAll, nil
 }
 
 // deadLetterName returns the name of the topic for the partition's dead letters.

@@ -246,7 +246,11 @@ func (w *world) Body(h batch.Header, raw []byte, use func([]byte) error) error {
 }
 
 func (w *world) Records(h batch.Header, raw []byte, visit func(*batch.Record)) error {
-	for it := batch.Records(h, raw[batch.HeaderSize:]); ; {
+	body, err := batch.NewCodecs(batch.Limits{}).Body(h, raw)
+	if err != nil {
+		return err
+	}
+	for it := batch.Records(h, body); ; {
 		r, ok, err := it.Next()
 		if !ok {
 			return err
