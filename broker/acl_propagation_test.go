@@ -55,14 +55,14 @@ func TestACLChangesApplyOnAllNodes(t *testing.T) {
 
 // newACLCluster starts three nodes with the authorizer, the super user "node" and the user "alice".
 // It returns a function that authenticates to a node.
-func newACLCluster(t *testing.T) (*cluster, func(id int32, user string) *client) {
+func newACLCluster(t *testing.T, more ...config.Property) (*cluster, func(id int32, user string) *client) {
 	c := newCluster(t)
-	c.voters(
+	c.voters(append(more,
 		config.Property{Name: "listener.security.protocol.map", Value: "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"},
 		config.Property{Name: "sasl.enabled.mechanisms", Value: "PLAIN"}, config.Property{Name: "sasl.mechanism.inter.broker.protocol", Value: "PLAIN"},
 		config.Property{Name: "sasl.jaas.config", Value: `x required username="node" password="s" user_node="s" user_alice="s";`},
 		config.Property{Name: "authorizer.class.name", Value: config.StandardAuthorizer}, config.Property{Name: "super.users", Value: "User:node;User:ANONYMOUS"},
-	)
+	)...)
 	return c, func(id int32, user string) *client {
 		cl := c.nodes[id].client()
 		if code := cl.logIn(sasl.NewPlainClient(user, "s"), sasl.Plain); code != kafka.ErrNone {

@@ -259,6 +259,21 @@ func (c *client) roundTrip(req kmsg.Request) kmsg.Response {
 	if err != nil {
 		c.t.Fatalf("%T: %v", req, err)
 	}
+	return c.receiveBody(req, size)
+}
+
+// receive decodes the response to a request that sendOnly has sent.
+func (c *client) receive(req kmsg.Request) kmsg.Response {
+	c.t.Helper()
+	var size [4]byte
+	if _, err := io.ReadFull(c.conn, size[:]); err != nil {
+		c.t.Fatalf("%T: %v", req, err)
+	}
+	return c.receiveBody(req, size)
+}
+
+func (c *client) receiveBody(req kmsg.Request, size [4]byte) kmsg.Response {
+	c.t.Helper()
 	b := make([]byte, binary.BigEndian.Uint32(size[:]))
 	if _, err := io.ReadFull(c.conn, b); err != nil {
 		c.t.Fatalf("%T: %v", req, err)

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -37,9 +38,13 @@ type Config struct {
 
 // compiled caches the authorizer for an image.
 type compiled struct {
-	img *metaimage.Image
-	by  *acl.Authorizer
+	img     *metaimage.Image
+	by      *acl.Authorizer
+	edition Edition
 }
+
+// Edition identifies the ACLs that a node has compiled. It changes with them.
+type Edition uint64
 
 // New returns an Access.
 func New(cfg Config) *Access { return &Access{cfg: cfg} }
@@ -47,27 +52,32 @@ func New(cfg Config) *Access { return &Access{cfg: cfg} }
 // Enabled reports whether the node has an authorizer.
 func (a *Access) Enabled() bool { return a != nil && a.cfg.Authorize }
 
-// authorizer returns the authorizer for the ACLs of an image. A nil result allows everything.
-func (a *Access) authorizer(img *metaimage.Image) *acl.Authorizer {
+// authorizer returns the authorizer for the newest ACLs, or else for those of img. A nil result allows everything.
+func (a *Access) authorizer(img *metaimage.Image) (*acl.Authorizer, Edition) {
 	if !a.Enabled() {
-		return nil
+		return nil, 0
+	}
+	if a.cfg.Newest != nil {
+		img = cmp.Or(a.cfg.Newest(), img)
 	}
 	if c := a.last.Load(); c != nil && c.img.SameRules(img) {
-		return c.by
+		return c.by, c.edition
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	by := &acl.Authorizer{SuperUsers: a.cfg.SuperUsers, AllowUnspoken: a.cfg.AllowUnspoken}
+	edition := Edition(1)
 	switch c := a.last.Load(); {
 	case c == nil:
 		by.Rules = acl.Compile(img.Rules())
 	case c.img.SameRules(img):
-		return c.by
+		return c.by, c.edition
 	default:
+		edition = c.edition + 1
 		by.Rules = c.by.Rules.With(img.RulesSince(c.img))
 	}
-	a.last.Store(&compiled{img, by})
-	return by
+	a.last.Store(&compiled{img, by, edition})
+	return by, edition
 }
 
 // Permissions holds the permissions of one caller under the ACLs of one image.
@@ -76,7 +86,8 @@ type Permissions struct {
 	who acl.Caller
 	img *metaimage.Image
 	// trail records the authorization checks for the audit log. It is nil if auditing is disabled.
-	trail *auditTrail
+	trail   *auditTrail
+	edition Edition
 }
 
 // OfConn returns the permissions of a connection's client under the newest ACLs.
@@ -105,14 +116,23 @@ func (a *Access) MayAct(who acl.Caller, img *metaimage.Image) bool {
 
 // OfCaller returns the permissions of a caller.
 func (a *Access) OfCaller(who acl.Caller, img *metaimage.Image) Permissions {
-	rules := img
-	if a.cfg.Newest != nil {
-		if newest := a.cfg.Newest(); newest != nil {
-			rules = newest
-		}
-	}
-	return Permissions{by: a.authorizer(rules), who: who, img: img}
+	by, edition := a.authorizer(img)
+	return Permissions{by: by, edition: edition, who: who, img: img}
 }
+
+// Renew applies the newest ACLs to permissions, and reports whether the ACLs have changed. A request that has
+// waited must call it before it returns records, because they may have been written after a revocation.
+func (a *Access) Renew(r *Permissions, img func() *metaimage.Image) bool {
+	if r.All() {
+		return false
+	}
+	before := r.edition
+	r.by, r.edition = a.authorizer(img())
+	return r.edition != before
+}
+
+// Edition returns the edition of the ACLs that decide.
+func (r *Permissions) Edition() Edition { return r.edition }
 
 // All reports whether the caller is exempt from ACL checks.
 func (r *Permissions) All() bool { return r.by == nil }

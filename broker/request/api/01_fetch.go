@@ -139,6 +139,7 @@ func (h *Handler) fetch(req *server.Request) (server.Body, bool, error) {
 	if !c.gather(req) {
 		return nil, false, errConnectionGone
 	}
+	c.reauthorize()
 	if invariant.Enabled {
 		c.auditRedirects()
 	}
@@ -192,6 +193,7 @@ func (c *fetchCall) begin() {
 // assign adds a partition to the message for its shard, or sets its error.
 func (c *fetchCall) assign(i int, p *fetchPartition) {
 	if p.topic == nil {
+		p.handle = nil
 		p.code = kafka.ErrUnknownTopicID
 		if c.req.Version < 13 {
 			p.code = kafka.ErrUnknownTopicOrPartition
@@ -201,10 +203,7 @@ func (c *fetchCall) assign(i int, p *fetchPartition) {
 		}
 		return
 	}
-	if !c.may.All() && !c.may.May(acl.Read, acl.Topic, p.topic.Name) {
-		p.code = kafka.ErrTopicAuthorizationFailed
-		p.handle = nil
-		c.may.AuditDenied(keyFetch)
+	if !c.authorize(p) {
 		return
 	}
 	if p.handle == nil {
@@ -239,6 +238,32 @@ func (c *fetchCall) assign(i int, p *fetchPartition) {
 			RackAware: c.h.isRackAware(&c.req), Elsewhere: p.redirected, Nearest: p.preferred,
 		},
 	})
+}
+
+// authorize reports whether the client may read a partition. If not, the denial replaces the partition's result.
+func (c *fetchCall) authorize(p *fetchPartition) bool {
+	if c.may.May(acl.Read, acl.Topic, p.topic.Name) {
+		return true
+	}
+	p.code = kafka.ErrTopicAuthorizationFailed
+	p.handle = nil
+	p.leader = nil
+	p.redirected = false
+	p.result = replica.FetchAnswer{}
+	c.may.AuditDenied(keyFetch)
+	return false
+}
+
+// reauthorize applies the ACLs that have changed during the wait.
+func (c *fetchCall) reauthorize() {
+	if !c.h.cfg.Access.Renew(&c.may, c.h.cfg.Manager.Image) {
+		return
+	}
+	for i := range c.parts {
+		if p := &c.parts[i]; p.handle != nil {
+			c.authorize(p)
+		}
+	}
 }
 
 // gather queries the shards until there is enough data for a response. It returns false if the

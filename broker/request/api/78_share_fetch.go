@@ -41,6 +41,7 @@ func (h *Handler) shareFetch(req *server.Request) (server.Body, bool, error) {
 		MaxBytes: h.responseBudget(r.MaxBytes).left, Memory: req.Conn.Claim(),
 		MaxRecords: int64(r.MaxRecords), BatchSize: int64(r.BatchSize), Exact: r.ShareAcquireMode == 1, Allowed: c.mayRead, Gone: req.Conn.Closed(),
 	}
+	f.Renew = c.renew
 	f.MaxBytes = h.quotas.LimitShareFetch(payer, f.MaxBytes)
 	f.MinBytes = min(int(r.MinBytes), f.MaxBytes)
 	if r.ShareSessionEpoch == leader.EpochClose {
@@ -92,9 +93,18 @@ func (c *shareCall) beginFetch(r *kmsg.ShareFetchRequest, gone <-chan struct{}) 
 	}
 }
 
+// renew applies the newest ACLs, and reports whether they have changed.
+func (c *shareCall) renew() bool {
+	changed := c.h.cfg.Access.Renew(&c.may, c.h.cfg.Manager.Image)
+	if changed {
+		c.groupRevoked = !c.may.May(acl.Read, acl.Group, c.session.Group)
+	}
+	return changed
+}
+
 // mayRead reports whether the client may read a topic, and audits a denial.
 func (c *shareCall) mayRead(topic string) bool {
-	if c.may.All() || c.may.May(acl.Read, acl.Topic, topic) {
+	if !c.groupRevoked && c.may.May(acl.Read, acl.Topic, topic) {
 		return true
 	}
 	c.may.AuditDenied(c.key)

@@ -67,6 +67,8 @@ type shareCall struct {
 	acks     []leader.Acks
 	acked    map[kafka.TopicPartition]int // index in acks
 	leaders  []*metaimage.Partition       // the partitions whose leaders the response names
+
+	groupRevoked bool // the client has lost the permission on its group during the request
 }
 
 func (h *Handler) newShareCall(req *server.Request, group, member *string, epoch int32, renews bool) *shareCall {

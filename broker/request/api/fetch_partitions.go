@@ -57,7 +57,7 @@ func (c *fetchCall) updateView() {
 		rack = string(c.req.rack)
 	}
 	c.view = fetchsession.View{
-		MetadataOffset: c.img.Offset(), Listener: c.listener, Rack: rack,
+		ACLs: uint64(c.may.Edition()), Listener: c.listener, Rack: rack,
 		Version: c.req.Version, Committed: c.req.committed,
 	}
 }

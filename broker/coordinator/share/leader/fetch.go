@@ -28,6 +28,8 @@ type Fetch struct {
 	Exact bool
 	// Allowed reports whether the client may read a topic.
 	Allowed func(topic string) bool
+	// Renew makes Allowed use the newest ACLs, and reports whether they have changed. It may be nil.
+	Renew func() bool
 	// Gone is closed when the connection closes.
 	Gone <-chan struct{}
 	// Memory is charged for the records of the results.
@@ -122,6 +124,18 @@ func (f *fetch) begin() {
 	}
 }
 
+// reauthorize applies the ACLs that have changed during the wait.
+func (f *fetch) reauthorize() {
+	if f.Renew == nil || !f.Renew() {
+		return
+	}
+	for i := range f.parts {
+		if pt := &f.parts[i]; pt.Code == kafka.ErrNone && !f.Allowed(pt.p.topic) {
+			pt.Code = kafka.ErrTopicAuthorizationFailed
+		}
+	}
+}
+
 // gather runs rounds until records are acquired, a partition fails or the time is over.
 func (f *fetch) gather() {
 	clk := f.s.cfg.Clock
@@ -136,6 +150,7 @@ func (f *fetch) gather() {
 		available, again := f.query(), false
 		enough := available > 0 && (available >= int64(f.MinBytes) || left <= 0)
 		if enough {
+			f.reauthorize()
 			again = f.acquire()
 			left = min(left, stalledPause)
 		}

@@ -25,13 +25,14 @@ const (
 )
 
 // View holds everything besides a partition's replica and parameters that decides its result. If it changes, all
-// partitions become active.
+// partitions become active. The ACLs are the only metadata in it: other changes reach the standing watches through
+// their replicas, and a preferred replica matters only when there are records.
 type View struct {
-	MetadataOffset int64
-	Listener       string
-	Rack           string
-	Version        int16
-	Committed      bool
+	ACLs      uint64
+	Listener  string
+	Rack      string
+	Version   int16
+	Committed bool
 }
 
 // Outcome is what a fetch did with an active partition.

@@ -57,9 +57,9 @@ func TestFetchesExamineActivePartitionsInTurn(t *testing.T) {
 	expect("backlog", s.fetch(map[int32]Outcome{0: Served, 1: Pending, 2: Served}), 0, 1, 2)
 	expect("after records, with a new offset", s.fetch(nil, 3), 1, 3, 0, 2)
 	expect("all idle", s.fetch(nil))
-	s.view.MetadataOffset++
+	s.view.ACLs++
 	s.next.Forgotten = []Forgotten{{Index: 3}}
-	expect("new metadata", s.fetch(nil), 1, 4, 0, 2)
+	expect("new ACLs", s.fetch(nil), 1, 4, 0, 2)
 }
 
 // A new session evicts the least recently used session if that session has been idle long enough.
