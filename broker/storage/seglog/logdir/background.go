@@ -308,7 +308,9 @@ func (b *background) tick() error {
 
 const (
 	// marksRate is the number of bytes of moldau.marks that may be written per MarksInterval.
-	marksRate = 4 << 20
+	marksRate = 128 << 10
+	// marksIntervalsMax limits the wait of a large file, for which the files of deleted segments also wait.
+	marksIntervalsMax = 60
 	// marksShare is the multiple of the file's size that must be appended before moldau.marks is
 	// written early.
 	marksShare = 8
@@ -319,6 +321,6 @@ const (
 // the producers of changed partitions. The file is also written whenever the journal must be
 // emptied.
 func (b *background) marksDue(now clock.Mono) bool {
-	interval := b.d.cfg.MarksInterval * time.Duration(1+b.marksSize/marksRate)
+	interval := b.d.cfg.MarksInterval * time.Duration(min(1+b.marksSize/marksRate, marksIntervalsMax))
 	return now.Sub(b.lastMarks) >= interval || b.d.sinceMarks.Load() >= max(b.d.cfg.MarksBytes, marksShare*b.marksSize)
 }
