@@ -141,3 +141,21 @@ func TestNeededFollowerMayLagLonger(t *testing.T) {
 		}
 	}
 }
+
+// A leader rests until its next timer only if all replicas are in the ISR and have its whole log.
+func TestIdleLeaderRests(t *testing.T) {
+	for name, c := range map[string]struct {
+		isr     []int32
+		durable int64
+		rests   bool
+	}{"idle": {[]int32{1, 2}, 10, true}, "behind": {[]int32{1, 2}, 9, false}, "outside": {[]int32{1}, 9, false}} {
+		r, ready := leaderOfTen(func(role *Role) { role.ISR = c.isr })
+		position := Position{Broker: 2, BrokerEpoch: 20, LeaderEpoch: 2, Durable: c.durable, DurableEpoch: 1}
+		r.FollowerFetch(Times{}, position, Fetch{Offset: c.durable, LastFetchedEpoch: 1, CurrentLeaderEpoch: 2}, ready)
+		r.isr.renew = false // as after the controller's response
+		r.Tick(Times{}, ready)
+		if until := r.RestsUntil(); (until > 0) != c.rests {
+			t.Errorf("%s: rests until %v", name, until)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
@@ -66,6 +67,39 @@ func (r *Replica) Tick(now Times, ready *Ready) {
 		r.advance(now, ready) // a follower that held back the high watermark may have failed to join the ISR
 	}
 	r.propose(now, ready)
+}
+
+// RestsUntil returns the time before which Tick has no work, unless another step comes first. Call it after
+// a Tick. It returns 0 unless the replica is in the ordinary state of a partition without traffic.
+func (r *Replica) RestsUntil() clock.Mono {
+	flushes := r.cfg.Durability == kafka.DurabilityOS && r.unflushed() > 0
+	switch {
+	case !r.settled(), r.timers.retentionSoon, flushes:
+		return 0
+	case r.tiered(), r.role.Mirror != nil:
+		return 0
+	case r.state != roleFollower && !r.leadsQuietly():
+		return 0
+	}
+	return min(r.timers.nextRetention, r.timers.nextProducers, r.timers.nextIdleCheck)
+}
+
+// leadsQuietly reports whether a leader has committed its whole log on all replicas, and has nothing to propose.
+func (r *Replica) leadsQuietly() bool {
+	switch {
+	case !r.leading(), r.handsOver(), r.hw < r.leo:
+		return false
+	case r.role.Recovering, len(r.role.Doubted) > 0:
+		return false
+	case r.isr.renew, r.isr.unsure, r.deletes.Len() > 0:
+		return false
+	}
+	for i := range r.followers {
+		if f := &r.followers[i]; !r.inISR(f.broker) || f.durable < r.leo {
+			return false
+		}
+	}
+	return true
 }
 
 // expireProducers removes producers that have been idle for too long and have appended nothing

@@ -206,6 +206,12 @@ type Ready struct {
 	StreamEnded uint64
 }
 
+// Empty reports whether r has no effect.
+func (r *Ready) Empty() bool {
+	flags := [...]bool{r.Advanced, r.Reports, r.Follow, r.Backoff, r.Tier, r.StreamEnded != 0}
+	return len(r.Ops)+len(r.Acks)+len(r.Events)+len(r.Proposals) == 0 && flags == [len(flags)]bool{}
+}
+
 // Reset empties r and keeps its memory.
 func (r *Ready) Reset() {
 	clear(r.Ops)

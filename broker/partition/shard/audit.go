@@ -58,6 +58,12 @@ func auditWoken(list []watcher) {
 	}
 }
 
+// auditRest checks that a tick would have had no effect on a replica that it skips.
+func (s *Shard) auditRest(h *Handle) {
+	h.machine.Tick(s.now, &s.ready)
+	invariant.Expect(s.ready.Empty() && !h.machine.AwaitsPositions(s.now), "shard: a resting replica has timed work")
+}
+
 // auditTurn checks that a turn has announced all changes, and that each waiting request will time out.
 func (s *Shard) auditTurn() {
 	for _, h := range s.replicas {

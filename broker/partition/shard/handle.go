@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/broker/storage/seglog/compact"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/simhook/probe"
 )
@@ -50,7 +51,8 @@ type Handle struct {
 	observer  probe.Observer // nil in production
 	// admissions holds the pending verifications by producer.
 	admissions map[coord.Producer]*admission
-	advanced   bool // on the shard's list for this turn
+	restsUntil clock.Mono // ticks skip the replica until then, or until its next step
+	advanced   bool       // on the shard's list for this turn
 	closed     bool
 	paused     bool        // while a move switches to the copy
 	held       []seglog.Op // the operations since the pause began

@@ -70,6 +70,7 @@ func (m *configure) on(*Shard) {
 		return
 	}
 	m.h.machine.SetConfig(m.cfg)
+	m.h.restsUntil = 0
 	if m.h.coord != nil {
 		m.h.coord.configure(m.h)
 	}

@@ -154,6 +154,7 @@ func (s *Shard) readClock() {
 // execute executes the Ready from a step of h's state machine.
 func (s *Shard) execute(h *Handle) {
 	r := &s.ready
+	h.restsUntil = 0
 	if h.observer != nil {
 		h.observeStep(r)
 	}
@@ -277,15 +278,27 @@ func (s *Shard) tick() {
 		}
 		h := s.replicas[s.sweep]
 		s.sweep++
-		s.updateKept(h)
-		h.machine.Tick(s.now, &s.ready)
-		s.execute(h)
-		if h.machine.AwaitsPositions(s.now) {
-			h.recheckFollowers()
+		if s.now.Mono >= h.restsUntil {
+			s.tickReplica(h)
+		} else if invariant.Enabled {
+			s.auditRest(h)
 		}
 		if h.observer != nil {
 			h.observeTick(s.now)
 		}
+	}
+}
+
+func (s *Shard) tickReplica(h *Handle) {
+	s.updateKept(h)
+	h.machine.Tick(s.now, &s.ready)
+	quiet := s.ready.Empty() // an effect can cause further steps
+	s.execute(h)
+	if h.machine.AwaitsPositions(s.now) {
+		h.recheckFollowers()
+	}
+	if quiet {
+		h.restsUntil = h.machine.RestsUntil()
 	}
 }
 
