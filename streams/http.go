@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/streams/internal/engine"
 )
 
 // Handler returns an HTTP handler for interactive queries, status and metrics:
@@ -73,31 +74,41 @@ func (a *App) serveEntries(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	q.Limit = cmp.Or(q.Limit, rowsDefault)
-	rows, err := a.local(q)
-	if err == nil && !a.runsAll(q.Store) {
+	found, err := a.local(q)
+	_, sub := a.plan().Store(q.Store)
+	switch {
+	case err != nil, sub == nil: // a global table is entirely local
+	case !a.includesAssigned(found, sub):
 		err = errNotReady // a partial result would look complete
-	}
-	_, sub := a.plan().Store(q.Store) // nil for a global table, which is entirely local
-	if err == nil && sub != nil && r.FormValue("local") == "" {
-		for host := range sortedKeys(a.others()) {
-			more, e := a.forwardQuery(r, host, q)
-			rows, err = append(rows, more...), errors.Join(err, e)
+	case r.FormValue("local") == "":
+		err = a.addOthers(&found, r, q)
+		if err == nil && !found.covers(sub.Count(a.counts())) { // a task is between two instances
+			err = errNotReady
 		}
 	}
-	writeRows(w, r, firstRows(rows, q.Limit), err)
+	found.rows = firstRows(found.rows, q.Limit)
+	writeRows(w, r, found, err)
 }
 
-// runsAll reports whether all assigned tasks that have the store are running.
-func (a *App) runsAll(store string) bool {
-	_, sub := a.plan().Store(store)
-	if sub == nil {
-		return true
+// addOthers adds the results of all other instances.
+func (a *App) addOthers(found *queryResult, r *http.Request, q Query) (err error) {
+	for host := range sortedKeys(a.others()) {
+		more, e := a.forwardQuery(r, host, q)
+		found.rows = append(found.rows, more.rows...)
+		found.partitions = append(found.partitions, more.partitions...)
+		err = errors.Join(err, e)
 	}
+	return err
+}
+
+// includesAssigned reports whether a result includes all tasks that are assigned to this instance.
+func (a *App) includesAssigned(found queryResult, sub *engine.Sub) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for p := range sub.Count(a.counts()) {
 		name := taskName(sub, p)
-		if t := a.tasks[name]; (t == nil || t.engine == nil) && (a.ours[name] || slices.Contains(a.hosts[a.cfg.Advertise], name)) {
+		assigned := a.ours[name] || slices.Contains(a.hosts[a.cfg.Advertise], name)
+		if assigned && !slices.Contains(found.partitions, p) {
 			return false
 		}
 	}
@@ -113,38 +124,34 @@ func (a *App) serveKey(w http.ResponseWriter, r *http.Request) {
 	q.EmptyKey = q.Key == ""
 	spec, sub := a.plan().Store(q.Store)
 	if spec == nil || spec.Parse == nil {
-		writeRows(w, r, nil, errNoStore(a, q.Store))
+		writeRows(w, r, queryResult{}, errNoStore(a, q.Store))
 		return
 	}
 	encoded, err := parseKey(spec, q.Key)
 	if err != nil {
-		writeRows(w, r, nil, err)
+		writeRows(w, r, queryResult{}, err)
 		return
 	}
-	if sub != nil {
-		task := taskName(sub, spec.PartitionOf(encoded, a.counts()))
-		var rows []keyedRow
-		err := errNotReady
-		for host, tasks := range a.others() { //det:ok only one host has the task
-			if slices.Contains(tasks, task) && r.FormValue("local") == "" {
-				rows, err = a.forwardQuery(r, host, q)
-			}
-		}
-		if err == nil || !a.has(task) { // fall back to a standby if the active instance is unreachable
-			writeRows(w, r, rows, err)
-			return
+	if sub == nil {
+		found, err := a.local(q)
+		writeRows(w, r, found, err)
+		return
+	}
+	partition := spec.PartitionOf(encoded, a.counts())
+	var found queryResult
+	err = errNotReady
+	for host, tasks := range a.others() { //det:ok only one host has the task
+		if slices.Contains(tasks, taskName(sub, partition)) && r.FormValue("local") == "" {
+			found, err = a.forwardQuery(r, host, q)
 		}
 	}
-	rows, err := a.local(q)
-	writeRows(w, r, rows, err)
-}
-
-// has reports whether this instance runs the task or keeps a standby replica of it.
-func (a *App) has(task string) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	r, t := a.replicas[task], a.tasks[task]
-	return t != nil && t.engine != nil || t == nil && r != nil && r.stores != nil && r.wanted && r.known.Load()
+	if err != nil { // this instance may run the task, or have a standby for an unreachable one
+		here, localErr := a.local(q)
+		if localErr != nil || slices.Contains(here.partitions, partition) {
+			found, err = here, localErr
+		}
+	}
+	writeRows(w, r, found, err)
 }
 
 func (a *App) others() map[string][]string {
@@ -159,8 +166,11 @@ func (a *App) others() map[string][]string {
 	return others
 }
 
+// partitionsHeader lists, as JSON, the partitions that an instance has searched for another one.
+const partitionsHeader = "Moldau-Partitions"
+
 // forwardQuery sends a query to another instance.
-func (a *App) forwardQuery(r *http.Request, host string, q Query) (rows []keyedRow, err error) {
+func (a *App) forwardQuery(r *http.Request, host string, q Query) (found queryResult, err error) {
 	path := "/stores/" + segment(q.Store)
 	if q.single() { // in the path, because earlier releases do not support ?key=
 		path += "/" + segment(q.Key)
@@ -169,8 +179,11 @@ func (a *App) forwardQuery(r *http.Request, host string, q Query) (rows []keyedR
 	form.Del("key")
 	form.Set("local", "1")
 	form.Set("places", "1")
-	err = a.get(r, host, path+"?"+form.Encode(), &rows)
-	return rows, err
+	header, err := a.get(r, host, path+"?"+form.Encode(), &found.rows)
+	if list := header.Get(partitionsHeader); list != "" {
+		err = errors.Join(err, json.Unmarshal([]byte(list), &found.partitions))
+	}
+	return found, err
 }
 
 // segment escapes a path segment, including its dots. Otherwise a server would resolve "." and
@@ -178,29 +191,30 @@ func (a *App) forwardQuery(r *http.Request, host string, q Query) (rows []keyedR
 func segment(s string) string { return strings.ReplaceAll(url.PathEscape(s), ".", "%2E") }
 
 // get sends a GET request to another instance and decodes the JSON response.
-func (a *App) get(r *http.Request, host, path string, result any) error {
+func (a *App) get(r *http.Request, host, path string, result any) (http.Header, error) {
 	req, err := http.NewRequestWithContext(r.Context(), http.MethodGet, "http://"+host+path, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	resp, err := a.cfg.HTTP.Do(req)
 	if err != nil {
-		return fmt.Errorf("cannot query the instance at %s: %w", host, err)
+		return nil, fmt.Errorf("cannot query the instance at %s: %w", host, err)
 	}
 	defer resp.Body.Close()
 	body, err := httpclient.ReadBody(resp.Body, 64<<20)
 	if err != nil {
-		return fmt.Errorf("cannot query the instance at %s: %w", host, err)
+		return nil, fmt.Errorf("cannot query the instance at %s: %w", host, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("cannot query the instance at %s: status %d: %.200s", host, resp.StatusCode, body)
+		return nil, fmt.Errorf("cannot query the instance at %s: status %d: %.200s", host, resp.StatusCode, body)
 	}
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.UseNumber() // a float64 would round large integers
-	return d.Decode(result)
+	return resp.Header, d.Decode(result)
 }
 
-func writeRows(w http.ResponseWriter, r *http.Request, rows []keyedRow, err error) {
+func writeRows(w http.ResponseWriter, r *http.Request, found queryResult, err error) {
+	rows := found.rows
 	for i := range rows {
 		rows[i].Key, rows[i].Value = jsonOrText(rows[i].Key), jsonOrText(rows[i].Value)
 	}
@@ -211,6 +225,8 @@ func writeRows(w http.ResponseWriter, r *http.Request, rows []keyedRow, err erro
 	case err != nil:
 		writeError(w, http.StatusServiceUnavailable, err)
 	case r.FormValue("places") != "": // the request is from another instance
+		list, _ := json.Marshal(found.partitions) // numbers cannot fail
+		w.Header().Set(partitionsHeader, string(list))
 		reply(w, http.StatusOK, rows)
 	default:
 		reply(w, http.StatusOK, plainRows(rows))

@@ -121,18 +121,35 @@ func plainRows(placed []keyedRow) []Row {
 // Local runs a query against the committed state on this instance. It reads the active tasks, and
 // for a single key also the standby replicas. The rows are ordered by their encoded keys.
 func (a *App) Local(q Query) ([]Row, error) {
-	rows, err := a.local(q)
-	return plainRows(rows), err
+	found, err := a.local(q)
+	return plainRows(found.rows), err
 }
 
-func (a *App) local(q Query) (rows []keyedRow, err error) {
+// queryResult holds the rows of a query, and the partitions that were searched for them.
+type queryResult struct {
+	rows       []keyedRow
+	partitions []int32
+}
+
+// covers reports whether each of count partitions was searched exactly once.
+func (r queryResult) covers(count int32) bool {
+	searched := slices.Sorted(slices.Values(r.partitions))
+	for i, p := range searched {
+		if p != int32(i) {
+			return false
+		}
+	}
+	return len(searched) == int(count)
+}
+
+func (a *App) local(q Query) (found queryResult, err error) {
 	spec, sub := a.plan().Store(q.Store)
 	if spec == nil || spec.Show == nil {
-		return nil, errNoStore(a, q.Store)
+		return found, errNoStore(a, q.Store)
 	}
 	part, err := q.span(spec)
 	if err != nil {
-		return nil, err
+		return found, err
 	}
 	limit := q.Limit
 	if limit <= 0 || limit > rowsMax {
@@ -141,25 +158,33 @@ func (a *App) local(q Query) (rows []keyedRow, err error) {
 			limit = rowsDefault
 		}
 	}
-	for _, s := range a.queryable(q, sub) {
+	stores := a.queryable(q, sub)
+	for _, s := range stores {
 		if s.kv == nil {
-			return nil, errNotReady
+			return queryResult{}, errNotReady
 		}
 		more, err := s.read(spec, part, limit)
 		if err != nil {
-			return nil, err
+			return queryResult{}, err
 		}
-		rows = firstRows(append(rows, more...), limit)
+		found.rows = firstRows(append(found.rows, more...), limit)
+		found.partitions = append(found.partitions, s.partition)
 	}
-	return rows, nil
+	same := func(a, b storePartition) bool { return a.partition == b.partition && a.task == b.task }
+	if !slices.EqualFunc(stores, a.queryable(q, sub), same) { // a store may have been dropped during the read
+		return queryResult{}, errNotReady
+	}
+	return found, nil
 }
 
 var errNotReady = errors.New("part of the state is not on this instance or is still being restored: retry shortly")
 
 // storePartition is one partition of a store, with its changelog lag.
 type storePartition struct {
-	kv     engine.KV
-	behind int64
+	kv        engine.KV
+	partition int32
+	task      *engine.Task // nil for a standby
+	behind    int64
 }
 
 // queryable returns the partitions of a store that this instance can read for a query.
@@ -172,7 +197,11 @@ func (a *App) queryable(q Query, sub *engine.Sub) (all []storePartition) {
 	for name := range sortedKeys(a.replicas) {
 		if r := a.replicas[name]; r.sub == sub && r.stores != nil {
 			if t := a.tasks[name]; t != nil && t.engine != nil || t == nil && q.single() && r.wanted && r.known.Load() {
-				all = append(all, storePartition{r.stores[q.Store], r.behind.Load()})
+				s := storePartition{kv: r.stores[q.Store], partition: r.partition, behind: r.behind.Load()}
+				if t != nil {
+					s.task = t.engine
+				}
+				all = append(all, s)
 			}
 		}
 	}

@@ -11,11 +11,13 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/streams"
 )
 
@@ -206,5 +208,55 @@ func TestOddQueries(t *testing.T) {
 				return strings.Join(got, " ")
 			})
 		}
+	}
+}
+
+// A range query fails while a task is on no instance that responds. The other instance here responds as one
+// does that has not yet learned of its new tasks.
+func TestQueryOfMovingTasks(t *testing.T) {
+	id := fmt.Sprint("moving-", time.Now().UnixNano())
+	seeds := brokers(t, 4, id+"-in")
+	var unaware atomic.Bool
+	instance := func(mayBeUnaware bool) *httptest.Server {
+		s := httptest.NewUnstartedServer(nil)
+		b := streams.New(id)
+		streams.From(b, id+"-in", text{}, text{}).Group().Count("all")
+		cfg := streams.Config{Brokers: seeds, Advertise: s.Listener.Addr().String(), Logger: logger(t)}
+		app, err := streams.NewApp(build(t, b), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if mayBeUnaware && unaware.Load() {
+				w.Header().Set("Moldau-Partitions", "null")
+				_, _ = io.WriteString(w, "null")
+				return
+			}
+			app.Handler().ServeHTTP(w, r)
+		})
+		s.Start()
+		t.Cleanup(s.Close)
+		start(t, app)
+		return s
+	}
+	get := func(url string) string { // whatever the status is
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		text, _ := io.ReadAll(resp.Body)
+		return string(text)
+	}
+	send(t, seeds, id+"-in", 0, 50)
+	front, other := instance(false), instance(true)
+	wait.True(t, time.Minute, "all keys on two instances", func() bool {
+		shared := strings.Contains(get(other.URL+"/stores/all?local=1"), `"key"`)
+		return shared && strings.Count(get(front.URL+"/stores/all"), `"key"`) == 50
+	})
+	unaware.Store(true)
+	if got := get(front.URL + "/stores/all"); !strings.Contains(got, "retry shortly") {
+		t.Errorf("a partial result has %d keys: %.100s", strings.Count(got, `"key"`), got)
 	}
 }

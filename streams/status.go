@@ -107,7 +107,7 @@ func (a *App) serveStatus(w http.ResponseWriter, r *http.Request) {
 	all := map[string]Status{a.cfg.Advertise: own}
 	for host := range sortedKeys(a.others()) {
 		var other Status
-		if err := a.get(r, host, "/status", &other); err != nil {
+		if _, err := a.get(r, host, "/status", &other); err != nil {
 			other = Status{Application: own.Application, State: "does not answer", Error: err.Error()}
 		}
 		all[host] = other

@@ -23,9 +23,12 @@ func TestUnreadStandby(t *testing.T) {
 	r := app.replicaOf("0_0")
 	r.specs, r.stores, r.wanted = r.sub.Stores, map[string]engine.KV{"n": engine.NewMemory()}, true
 	for _, role := range []string{"restoring", "standby"} {
-		rows, err := app.Local(Query{Store: "n", Key: "k"})
-		if s := app.Status(); len(s.Tasks) != 1 || s.Tasks[0].Role != role || app.has("0_0") != (role == "standby") || len(rows) != 0 || err != nil {
-			t.Errorf("got %+v, want role %s; query: %v, %v, %v", s.Tasks, role, app.has("0_0"), rows, err)
+		found, err := app.local(Query{Store: "n", Key: "k"})
+		if found.covers(1) != (role == "standby") || len(found.rows) != 0 || err != nil {
+			t.Errorf("query in the role %s: %+v, %v", role, found, err)
+		}
+		if s := app.Status(); len(s.Tasks) != 1 || s.Tasks[0].Role != role {
+			t.Errorf("got %+v, want role %s", s.Tasks, role)
 		}
 		r.known.Store(true)
 	}
