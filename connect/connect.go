@@ -3,9 +3,12 @@ package connect
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/moldau/moldau/connect/connectors/plugin"
 	"github.com/moldau/moldau/connect/distributed"
+	"github.com/moldau/moldau/connect/internal/connectors/iceberg"
+	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/service"
@@ -24,14 +27,34 @@ func ServiceWith(custom ...*sdk.Connector) service.Definition {
 	def.Settings = append(def.Settings, service.Setting{
 		Name: pluginPath, Kind: service.List, Doc: "Directories with connector plugins in any language. Each plugin is a subdirectory with a plugin.json file.",
 	})
+	def.Settings = append(def.Settings, iceberg.WarehouseSettings()...)
 	def.Run = func(ctx context.Context, h *service.Host) error {
 		all, err := available(h, custom)
 		if err != nil {
 			return err
 		}
+		if h.Settings.Text(tables.WarehouseSetting) != "" {
+			return runWithCatalog(ctx, h, all)
+		}
 		return distributed.Service(all).Run(ctx, h)
 	}
 	return def
+}
+
+// runWithCatalog runs a worker whose Iceberg sink can write to the built-in catalog.
+func runWithCatalog(ctx context.Context, h *service.Host, all worker.Connectors) error {
+	warehouse, err := iceberg.OpenWarehouse(h.Settings.Text)
+	if err != nil {
+		return err
+	}
+	defer warehouse.Close()
+	catalog := tables.New(tables.Config{
+		Warehouse: warehouse.Location, Store: warehouse, ClientDefaults: warehouse.ClientDefaults(),
+		Topic: h.Settings.Text(tables.TopicSetting), Clock: h.Clock, Entropy: h.Entropy, Logger: h.Logger,
+	})
+	sink := iceberg.SinkWith(&iceberg.Builtin{Warehouse: warehouse, Transport: catalog.Transport})
+	all[slices.IndexFunc(all, func(c *sdk.Connector) bool { return c.Name == sink.Name })] = sink
+	return distributed.ServiceWith(all, catalog).Run(ctx, h)
 }
 
 // available returns the built-in connectors, the custom connectors and the plugins. It logs and

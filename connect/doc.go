@@ -10,6 +10,7 @@
 //	avro        maps values to Avro, for the converter and for files
 //	distributed assembles a worker in distributed mode
 //	journal     reads and writes one of the internal topics
+//	tables      the built-in Iceberg catalog
 //	sdk         the API for writing connectors
 //	connectors  one directory per external system, and one that runs plugins
 //	python      the Python library for plugins

@@ -40,6 +40,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/start"
 	"github.com/moldau/moldau/cmd/internal/cli/store"
 	"github.com/moldau/moldau/cmd/internal/cli/streams"
+	"github.com/moldau/moldau/cmd/internal/cli/table"
 	"github.com/moldau/moldau/cmd/internal/cli/tenant"
 	"github.com/moldau/moldau/cmd/internal/cli/token"
 	"github.com/moldau/moldau/cmd/internal/cli/topic"
@@ -107,7 +108,8 @@ func rootCommand(a *clikit.App) *cobra.Command {
 	}
 	add("servers", "Run a node or a service", append(serviceCommands(a), start.Command(a, services()), demo.Command(a, services()), image.Command(a, services()))...)
 	add("data", "Topics and records", topic.Command(a), produce.Command(a), consume.Command(a), group.Command(a), txn.Command(a))
-	add("integration", "Schemas, connectors and stream processing", schema.Command(a), connector.Command(a), streams.Command(a))
+	add("integration", "Schemas, connectors and stream processing",
+		schema.Command(a), connector.Command(a), table.Command(a), streams.Command(a))
 	clusterCommand := cluster.Command(a)
 	clusterCommand.AddCommand(clusterinit.Command(a, services()), clusterinit.RotateCommand(a, services()))
 	add("operations", "Cluster operations", apply.Command(a), apply.GetCommand(a), clusterCommand, doctor.Command(a), broker.Command(a), config.Command(a), quota.Command(a), tenant.Command(a), backup.Command(a), store.Command(a), monitoring.Command(a), dump.Command(a))

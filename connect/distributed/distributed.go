@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/connect/internal/herder"
 	"github.com/moldau/moldau/connect/internal/journal"
 	"github.com/moldau/moldau/connect/internal/monitor"
+	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/httpclient"
@@ -34,11 +35,14 @@ const version = "4.3.1"
 const connectBackoff = time.Second
 
 // Service returns the definition of a distributed worker with the given connectors.
-func Service(connectors worker.Connectors) service.Definition {
+func Service(connectors worker.Connectors) service.Definition { return ServiceWith(connectors, nil) }
+
+// ServiceWith is like Service, but the worker also serves a built-in Iceberg catalog, unless that is nil.
+func ServiceWith(connectors worker.Connectors, catalog *tables.Catalog) service.Definition {
 	return service.Definition{
 		Name: "connect", About: "a Kafka Connect worker with connectors written in Go", Port: 8083, Settings: settings(), Rights: requiredACLs,
 		GroupSetting: "group.id", StopWaitSetting: "task.shutdown.graceful.timeout.ms",
-		Run: func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors) },
+		Run: func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors, catalog) },
 	}
 }
 
@@ -54,6 +58,9 @@ func requiredACLs(set *service.Settings) []acl.Rule {
 	all := []acl.Rule{service.Right(acl.All, acl.Group, set.Text("group.id")), sinks, transactions, leader}
 	for _, kind := range []string{"config", "offset", "status"} {
 		all = append(all, service.Right(acl.All, acl.Topic, set.Text(kind+".storage.topic")))
+	}
+	if topic := set.Text(tables.TopicSetting); set.Text(tables.WarehouseSetting) != "" {
+		all = append(all, service.Right(acl.All, acl.Topic, topic), service.Right(acl.All, acl.TransactionalID, topic))
 	}
 	return all
 }
@@ -100,7 +107,7 @@ func settings() []service.Setting {
 	} {
 		rows = append(rows, service.Setting{Name: name, Kind: service.Ignored})
 	}
-	return slices.Concat(rows, reachSettings(), clientSettings(), securitySettings())
+	return slices.Concat(rows, reachSettings(), clientSettings(), securitySettings(), tables.Settings())
 }
 
 // converterSettings returns the properties of all converters.
@@ -142,7 +149,7 @@ func Converters(set *service.Settings) map[string]string {
 	return out
 }
 
-func run(ctx context.Context, h *service.Host, connectors worker.Connectors) error {
+func run(ctx context.Context, h *service.Host, connectors worker.Connectors, catalog *tables.Catalog) error {
 	set := h.Settings
 	client, err := h.Client()
 	if err != nil {
@@ -221,6 +228,16 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 			return err
 		}
 	}
+	if catalog != nil {
+		tableLog, err := attachCatalog(ctx, h, catalog, herd, clusterID, fail)
+		if err != nil {
+			return err
+		}
+		all.Go(func() { tableLog.Run(reading) })
+		if err := load(ctx, h, tableLog); err != nil {
+			return err
+		}
+	}
 	err = guard.pause(ctx, h, client, configLog)
 	if err != nil {
 		return err
@@ -234,9 +251,9 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 	h.Metrics.MustRegister(observer)
 	herding.Go(func() { observer.Run(working) })
 	h.Ready()
-	return h.Serve(ctx, restrictAdmin(set, api.New(api.Config{
+	return h.Serve(ctx, restrictAdmin(set, tables.Handler(catalog, api.New(api.Config{
 		Herder: herd, HTTP: h.Peers(), Logger: logger, ClusterID: clusterID, Version: version, Levels: levels, Monitor: observer,
-	})))
+	}))))
 }
 
 // load reads a state topic up to a write barrier. It retries until the cluster accepts the barrier.

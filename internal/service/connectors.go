@@ -27,6 +27,11 @@ func (c Connectors) Administers(ctx context.Context) (bool, error) {
 	return c.resources.Unrestricted(ctx, acl.Write)
 }
 
+// RequireAdministrator returns a *DeniedError unless the caller administers the Connect cluster.
+func (c Connectors) RequireAdministrator(ctx context.Context) error {
+	return requireTopics(ctx, acl.Write, []string{c.resources.Topic})
+}
+
 // Visible returns the connectors that the caller may see. Each permission to change a connector includes that.
 func (c Connectors) Visible(ctx context.Context, names []string) ([]string, error) {
 	all, err := c.resources.Unrestricted(ctx, acl.Read)

@@ -129,6 +129,13 @@ func (j *Journal) Claim(ctx context.Context, id string) error {
 	return nil
 }
 
+// IsClaimed reports whether the last Claim has fenced the other writers.
+func (j *Journal) IsClaimed() bool {
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	return j.claimed != nil
+}
+
 // release closes the transactional client. The caller holds writing.
 func (j *Journal) release() {
 	if j.claimed != nil {

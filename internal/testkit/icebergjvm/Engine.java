@@ -6,7 +6,11 @@ import org.apache.iceberg.data.IcebergGenerics;
 import org.apache.iceberg.data.InternalRecordWrapper;
 import org.apache.iceberg.data.Record;
 import org.apache.iceberg.data.parquet.GenericParquetWriter;
+import org.apache.iceberg.inmemory.InMemoryInputFile;
 import org.apache.iceberg.io.DataWriter;
+import org.apache.iceberg.io.FileIO;
+import org.apache.iceberg.io.InputFile;
+import org.apache.iceberg.io.OutputFile;
 import org.apache.iceberg.parquet.Parquet;
 
 /** Runs one command for each input line, and prints a JSON array of lines or an exception. */
@@ -34,6 +38,7 @@ public class Engine {
   static Collection<String> run(String verb, Table table, String argument) throws Exception {
     switch (verb) {
       case "rows": return rows(table, argument);
+      case "download": return rows(downloading(table, argument), "main");
       case "files": return files(table);
       case "snapshots": return table.history().stream().map(Object::toString).toList();
       case "tag": table.manageSnapshots().createTag(argument, table.currentSnapshot().snapshotId()).commit(); break;
@@ -59,6 +64,22 @@ public class Engine {
       }
     }
     return lines;
+  }
+
+  /** Returns a table whose files are read from a URL that is followed by their location. */
+  static Table downloading(Table table, String url) {
+    var io = new FileIO() {
+      @Override public InputFile newInputFile(String location) {
+        try (var in = java.net.URI.create(url + location).toURL().openStream()) {
+          return new InMemoryInputFile(location, in.readAllBytes());
+        } catch (java.io.IOException e) {
+          throw new java.io.UncheckedIOException(e);
+        }
+      }
+      @Override public OutputFile newOutputFile(String location) { throw new UnsupportedOperationException(); }
+      @Override public void deleteFile(String location) { throw new UnsupportedOperationException(); }
+    };
+    return new BaseTable(new StaticTableOperations(((BaseTable) table).operations().current(), io), table.name());
   }
 
   /** Returns the files that the table's snapshots need. */

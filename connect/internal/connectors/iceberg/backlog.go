@@ -22,6 +22,7 @@ const (
 // upkeep is the state of a table's compaction in a task.
 type upkeep struct {
 	retryAt    time.Time
+	sweepAt    time.Time        // the next search for orphan files
 	unreadable map[string]error // the data files that compaction leaves alone
 	// deferred is the first input of the compaction that the task has left to another task.
 	deferred  string

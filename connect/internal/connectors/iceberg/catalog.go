@@ -31,6 +31,7 @@ type catalog struct {
 	settings map[string]string
 	// tableToken is set by forTable, because the response to a commit does not repeat the token.
 	tableToken string
+	isBuiltin  bool
 }
 
 // withPrefix returns the properties that start with a prefix, without that prefix.
@@ -149,6 +150,7 @@ func (c *catalog) call(ctx context.Context, method, url string, body any) (*load
 	if t.Metadata.UUID == "" {
 		return nil, errUnexpected()
 	}
+	t.Metadata.isBuiltin = c.isBuiltin
 	t.Metadata.token = cmp.Or(t.Config["token"], c.tableToken)
 	return t, nil
 }

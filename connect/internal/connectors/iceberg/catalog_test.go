@@ -33,6 +33,17 @@ type lake struct {
 	ask               io.Writer
 	results           *bufio.Reader
 	java              *icebergjvm.Engine
+	// downloads, if set, is a URL at which Java reads the file whose location follows it.
+	downloads string
+}
+
+// javaRows returns the rows that Java reads. The table may be followed by a branch or a tag.
+func (l *lake) javaRows(t *testing.T, table string) []string {
+	t.Helper()
+	if l.downloads != "" {
+		return l.java.Run(t, "download db."+table+" "+l.downloads)
+	}
+	return l.java.Run(t, "rows db."+table)
 }
 
 func configFor(catalogURL, s3URL string) conntest.Config {
@@ -43,11 +54,16 @@ func configFor(catalogURL, s3URL string) conntest.Config {
 
 func newLake(t *testing.T) *lake {
 	peer.Heavy(t)
-	readers := exec.Command(peer.Program(t, "/usr/local/lib/pyiceberg/bin/python"), "testdata/readers.py")
 	catalog, minio := sdktest.IcebergCatalog(t), sdktest.MinIO(t)
 	must(t, os.Mkdir(filepath.Join(minio.Dir, "lake"), 0o700)) // creates the bucket
 	l := &lake{catalogURL: fmt.Sprint("http://127.0.0.1:", catalog.Port), s3URL: fmt.Sprint("http://127.0.0.1:", minio.Port)}
 	l.Config = configFor(l.catalogURL, l.s3URL).With("iceberg.catalog.warehouse=file://" + catalog.Dir)
+	l.startReaders(t)
+	return l
+}
+
+func (l *lake) startReaders(t *testing.T) {
+	readers := exec.Command(peer.Program(t, "/usr/local/lib/pyiceberg/bin/python"), "testdata/readers.py")
 	l.java = icebergjvm.Start(t, l.catalogURL)
 	readers.Args, readers.Env, readers.Stderr = append(readers.Args, l.catalogURL, l.s3URL), []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}, os.Stderr
 	in, err := readers.StdinPipe()
@@ -57,7 +73,6 @@ func newLake(t *testing.T) *lake {
 	must(t, readers.Start())
 	t.Cleanup(func() { _ = in.Close(); _ = readers.Wait() })
 	l.ask, l.results = in, bufio.NewReader(out)
-	return l
 }
 
 func TestCatalog(t *testing.T) {
@@ -126,7 +141,7 @@ func (l *lake) expectRows(t *testing.T, table, where string, want []any) {
 // expectCount checks that Java can read every row of a table.
 func (l *lake) expectCount(t *testing.T, table string, want int) {
 	t.Helper()
-	if got := len(l.java.Run(t, "rows db."+table)); got != want {
+	if got := len(l.javaRows(t, table)); got != want {
 		t.Errorf("Java reads %d rows of %s, want %d", got, table, want)
 	}
 }

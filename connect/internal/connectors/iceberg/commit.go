@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/connect/internal/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/internal/connectors/internal/tabular"
+	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -33,6 +34,7 @@ var errOvertaken = errors.New("another writer has changed the table")
 // staged describes the stored files of a snapshot that is not committed yet.
 type staged struct {
 	snapshot int64
+	sinceMs  int64 // the time of the table's last change before the first file was stored
 	// operation is the operation in the snapshot's summary, or "" if its files determine it.
 	operation string
 	added     []addition
@@ -48,9 +50,11 @@ type staged struct {
 	merges        []merged
 }
 
-func newStaged() *staged {
-	id := 1 + mathrand.Int64N(math.MaxInt64)
-	return &staged{snapshot: id, before: map[string]string{}, after: map[string]string{}}
+func (t *table) newStaged() *staged {
+	return &staged{
+		snapshot: 1 + mathrand.Int64N(math.MaxInt64), sinceMs: t.loaded.Metadata.LastUpdatedMs,
+		before: map[string]string{}, after: map[string]string{},
+	}
 }
 
 func (t *table) branch() string { return cmp.Or(t.setting("commit-branch"), mainBranch) }
@@ -114,13 +118,13 @@ func (t *table) attempt(ctx context.Context, s *staged) (*staged, error) {
 	if err == nil && s.search != nil {
 		err = t.stageDeletes(ctx, s)
 	}
+	if err == nil && s.changes > 0 {
+		err = t.publish(ctx, s)
+	}
 	if errors.Is(err, errOvertaken) {
 		return s, sdk.Retriable(err)
 	}
-	if err != nil || s.changes == 0 {
-		return s, err
-	}
-	return s, t.publish(ctx, s)
+	return s, err
 }
 
 // isValid reports whether the staged files hold exactly the rows that a table is missing.
@@ -173,7 +177,7 @@ func groupBy[V any, K comparable](values []V, key func(V) K) (groups [][]V) {
 
 // stage stores the rows that the table is missing.
 func (t *table) stage(ctx context.Context) (*staged, error) {
-	s := newStaged()
+	s := t.newStaged()
 	changes, err := t.missing(s)
 	if err != nil {
 		return nil, err
@@ -200,6 +204,12 @@ func (t *table) publish(ctx context.Context, s *staged) error {
 	next := &snapshot{
 		ID: s.snapshot, Sequence: m.LastSequence + 1, TimestampMs: max(t.Now().UnixMilli(), m.LastUpdatedMs), SchemaID: m.SchemaID, Summary: s.summary(parent),
 		ManifestList: m.path("metadata", fmt.Sprintf("snap-%d-%s.avro", s.snapshot, rand.Text())),
+	}
+	if m.isBuiltin {
+		if s.sinceMs < m.orphanHorizonMs() {
+			return errOvertaken
+		}
+		next.Summary[tables.StagedKey] = fmt.Sprint(s.sinceMs)
 	}
 	if err := t.putList(ctx, s, parent, next); err != nil {
 		return err

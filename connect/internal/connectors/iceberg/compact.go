@@ -3,6 +3,7 @@ package iceberg
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 )
 
@@ -39,15 +40,22 @@ func (t *table) startJob(ctx context.Context) (*job, error) {
 	if c == nil {
 		t.upkeep.hasTakenOver = false
 	}
-	if c == nil || t.defers(first) {
+	if c == nil && t.isSweepDue() {
+		c = sweep{}
+	} else if c == nil || t.defers(first) {
 		return nil, nil
 	}
-	j := &job{compaction: c, table: t, staged: newStaged(), done: make(chan struct{})}
+	j := &job{compaction: c, table: t, staged: t.newStaged(), done: make(chan struct{})}
 	ctx, j.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	// The task may load the table again and commit to it during the preparation.
 	frozen := &table{sink: t.sink, name: t.name, loaded: t.loaded, layout: t.layout}
 	go func() {
 		defer close(j.done)
+		defer func() {
+			if cause := recover(); cause != nil { // the worker recovers only in the task's goroutine
+				j.err = fmt.Errorf("panic: %v", cause)
+			}
+		}()
 		j.err = c.prepare(ctx, frozen, inv, j.staged)
 	}()
 	return j, nil
@@ -99,6 +107,9 @@ func (j *job) finish(ctx context.Context) error {
 	// Even a rejected commit may be in the table, because a proxy may have repeated a successful request.
 	if err != nil && !isProposed {
 		j.discard(ctx)
+	}
+	if errors.Is(err, errNothingToCommit) {
+		return nil
 	}
 	return err
 }

@@ -17,17 +17,27 @@ import (
 
 // crasher kills tasks at random requests to the catalog and to S3, before or after the request takes effect.
 type crasher struct {
-	remaining atomic.Int64 // twice the number of requests until the kill
-	kill      atomic.Pointer[context.CancelFunc]
+	connector   func() *sdk.Connector
+	requestsMax int64        // the longest life of a task
+	remaining   atomic.Int64 // twice the number of requests until the kill
+	kill        atomic.Pointer[context.CancelFunc]
+}
+
+// isDead counts one step, and kills the task if its life is over.
+func (c *crasher) isDead() bool {
+	if c.remaining.Add(-1) >= 0 {
+		return false
+	}
+	(*c.kill.Load())()
+	return true
 }
 
 func (c *crasher) front(t *testing.T, address string) string {
 	proxy := proxyTo(t, address)
 	isDead := func(w http.ResponseWriter) bool {
-		if c.remaining.Add(-1) >= 0 {
+		if !c.isDead() {
 			return false
 		}
-		(*c.kill.Load())()
 		w.WriteHeader(http.StatusBadRequest) // the clients do not repeat such a request
 		return true
 	}
@@ -50,13 +60,13 @@ func (c *crasher) front(t *testing.T, address string) string {
 // deliver writes all records in small commits, and returns the number of kills. After a kill, the next
 // task starts some records before the last commit.
 func (c *crasher) deliver(t *testing.T, config conntest.Config, records []sdk.Record) (kills int) {
-	const batch, lifeRequestsMax = 4, 75
+	const batch = 4
 	random := rand.New(rand.NewPCG(7, 7))
 	for at := 0; at < len(records); {
 		ctx, kill := context.WithCancel(t.Context())
 		c.kill.Store(&kill)
-		c.remaining.Store(2 + random.Int64N(2*lifeRequestsMax))
-		task, err := Sink().OpenSink(ctx, conntest.Task(Sink(), config))
+		c.remaining.Store(2 + random.Int64N(2*c.requestsMax))
+		task, err := c.connector().OpenSink(ctx, conntest.Task(Sink(), config))
 		if ctx.Err() != nil && err != nil { // late requests of the previous task have used up the count
 			continue
 		}
@@ -89,7 +99,7 @@ func (l *lake) expectFew(t *testing.T, table string, filesMax int) {
 
 // crashes kills tasks during commits, compactions, conversions, expiry and schema changes.
 func (l *lake) crashes(t *testing.T) {
-	c := &crasher{}
+	c := &crasher{connector: Sink, requestsMax: 90}
 	config := l.With(merging + expiring + catalogPrefix + "uri=" + c.front(t, l.catalogURL))
 	config = config.With(catalogPrefix + "s3.endpoint=" + c.front(t, l.s3URL))
 

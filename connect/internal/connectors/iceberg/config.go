@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/connect/internal/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/internal/connectors/internal/tabular"
+	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -38,8 +39,11 @@ const (
 // The values of deleteFilesKey.
 const deletesAuto, deletesPosition, deletesEquality = "auto", "position", "equality"
 
-// Sink returns the connector that writes records to Iceberg tables.
-func Sink() *sdk.Connector {
+// Sink returns the connector that writes records to the Iceberg tables of an external catalog.
+func Sink() *sdk.Connector { return SinkWith(nil) }
+
+// SinkWith is like Sink, but the connector can also write to a built-in catalog, unless that is nil.
+func SinkWith(b *Builtin) *sdk.Connector {
 	return &sdk.Connector{
 		Name: "iceberg-sink", Classes: []string{"org.apache.iceberg.connect.IcebergSinkConnector", "io.tabular.iceberg.connect.IcebergSinkConnector"}, Kind: sdk.Sink,
 		Paths:  paths,
@@ -59,15 +63,17 @@ func Sink() *sdk.Connector {
 			return strings.HasPrefix(key, createPrefix) || strings.HasPrefix(key, catalogPrefix+"header.") || isAccountKey(key) ||
 				strings.HasPrefix(key, tablePrefix) && slices.Contains([]string{"commit-branch", "id-columns", "partition-by", "route-regex"}, key[strings.LastIndexByte(key, '.')+1:])
 		},
-		Check:    check,
+		Adapt:    adapt,
+		Check:    b.check,
 		Warn:     warn,
-		OpenSink: openSink,
+		OpenSink: b.openSink,
 	}
 }
 
 func catalogKeys() []sdk.Key {
 	return []sdk.Key{
-		{Name: catalogPrefix + "uri", Need: true, Check: checkURL, Group: "Catalog", Doc: "The URL of the REST catalog, without /v1."},
+		{Name: catalogPrefix + "uri", Check: checkURL, Group: "Catalog",
+			Doc: "The URL of the REST catalog, without /v1. By default, the sink uses the worker's built-in catalog."},
 		{Name: catalogPrefix + "warehouse", Group: "Catalog", Doc: "The warehouse to request from the catalog. For tables in the local file system, it must be a file: URL that contains them."},
 		{Name: catalogPrefix + "prefix", Group: "Catalog", Doc: "The path prefix of the requests, if the catalog does not report it."},
 		{Name: catalogPrefix + "token", Type: sdk.Password, Group: "Catalog", Doc: "A bearer token."},
@@ -149,7 +155,10 @@ func problem(key string, err error) []sdk.Problem {
 	return []sdk.Problem{{Key: key, Text: err.Error()}}
 }
 
-func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
+func (b *Builtin) check(ctx context.Context, c *sdk.Config) []sdk.Problem {
+	if wrong := b.checkConfig(c); wrong != nil {
+		return wrong
+	}
 	r, wrong := newRouter(c)
 	if wrong != nil {
 		return wrong
@@ -162,7 +171,7 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 	if key := createPrefix + "format-version"; cmp.Or(strings.TrimSpace(c.Text(key)), "2") != "2" {
 		return problem(key, errors.New("only format version 2 is supported"))
 	}
-	catalog, err := openCatalog(ctx, c, time.Now)
+	catalog, storage, err := b.connect(ctx, &sdk.Task{Connector: c.Text("name"), Config: c, Now: time.Now})
 	if denied := hasStatus(err, http.StatusUnauthorized, http.StatusForbidden); denied && signs(c) {
 		return problem(catalogPrefix+"rest.access-key-id", fmt.Errorf("check the AWS credentials, their permissions, iceberg.catalog.rest.signing-name and iceberg.catalog.rest.signing-region: %w", err))
 	} else if denied {
@@ -171,8 +180,12 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 		return problem(catalogPrefix+"uri", err)
 	}
 	defer catalog.client.Close()
+	defer storage.close()
 	for _, name := range r.tables {
 		t, err := catalog.load(ctx, name)
+		if catalog.isBuiltin && tables.IsReserved(string(name)) {
+			err = errors.New("the namespaces topics and errors are reserved")
+		}
 		if errors.Is(err, errNoTable) && c.Bool("iceberg.tables.auto-create-enabled") {
 			continue
 		}
@@ -180,7 +193,7 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 			_, _, err = name.describe(c, &t.Metadata)
 		}
 		if err == nil {
-			err = newStorage(c, catalog).check(ctx, t)
+			err = storage.check(ctx, t)
 		}
 		if err != nil {
 			return problem("iceberg.tables", fmt.Errorf("table %s: %w", name, err))

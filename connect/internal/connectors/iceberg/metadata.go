@@ -54,6 +54,8 @@ type metadata struct {
 	Refs          map[string]ref
 
 	token string // the bearer token that the catalog has issued for commits to this table, or ""
+	// isBuiltin is true in the built-in catalog.
+	isBuiltin bool
 }
 
 type snapshot struct {
@@ -133,8 +135,16 @@ func (m *metadata) number(name string, fallback int64) (int64, error) {
 	return n, nil
 }
 
-// path returns the location of a new file. kind is data or metadata.
-func (m *metadata) path(kind, name string) string {
+// directory returns the location that contains new files, with a final slash. kind is data or metadata.
+func (m *metadata) directory(kind string) string {
 	directory := cmp.Or(m.Properties["write."+kind+".path"], strings.TrimRight(m.Location, "/")+"/"+kind)
-	return strings.TrimRight(directory, "/") + "/" + name
+	return strings.TrimRight(directory, "/") + "/"
+}
+
+// path returns the location of a new file.
+func (m *metadata) path(kind, name string) string {
+	if m.isBuiltin {
+		name = dayOf(m.LastUpdatedMs) + "/" + name
+	}
+	return m.directory(kind) + name
 }

@@ -47,7 +47,7 @@ type sink struct {
 	compactAfter time.Time     // the end of the pause after a slice of compaction
 }
 
-func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
+func (b *Builtin) openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	c := t.Config
 	s := &sink{Task: t, tables: map[tableName]*table{}, ignored: map[string]bool{}, rounded: map[string]bool{}, next: map[sdk.TopicPartition]int64{}, safe: map[sdk.TopicPartition]int64{}}
 	s.published = map[sdk.TopicPartition]string{}
@@ -70,10 +70,9 @@ func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 		return nil, fmt.Errorf("%s: %s", wrong[0].Key, wrong[0].Text)
 	}
 	var err error
-	if s.catalog, err = openCatalog(ctx, c, t.Now); err != nil {
+	if s.catalog, s.storage, err = b.connect(ctx, t); err != nil {
 		return nil, err
 	}
-	s.storage = newStorage(c, s.catalog)
 	s.requestFirstCompactions()
 	return s, nil
 }
@@ -227,7 +226,6 @@ func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 func (s *sink) Close() error {
 	s.stopCompaction()
 	s.catalog.client.Close()
-	s.storage.http.CloseIdleConnections()
-	s.storage.clouds.Close()
+	s.storage.close()
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"net/http"
 	"os"
@@ -118,7 +119,7 @@ func (s *storage) owns(m *metadata, location string) bool {
 		return false
 	}
 	for _, kind := range []string{"data", "metadata"} {
-		directory, err := s.resolve(m.path(kind, ""))
+		directory, err := s.resolve(m.directory(kind))
 		if err == nil && file.scheme == directory.scheme && file.bucket == directory.bucket && strings.HasPrefix(file.path, strings.TrimRight(directory.path, "/")+"/") {
 			return true
 		}
@@ -253,12 +254,51 @@ func (s *storage) remove(ctx context.Context, t *loaded, location string) error 
 	return s.remote(ctx, t, location, at, "delete", func(ctx context.Context, f remoteFile) error { return f.remove(ctx) })
 }
 
+// list returns the locations of the files at any depth in a directory, whose location ends with a slash.
+func (s *storage) list(ctx context.Context, t *loaded, directory string) (locations []string, err error) {
+	at, err := s.resolve(directory)
+	if err != nil {
+		return nil, err
+	}
+	if at.bucket == "" {
+		err := fs.WalkDir(os.DirFS(at.path), ".", func(name string, entry fs.DirEntry, err error) error {
+			if errors.Is(err, fs.ErrNotExist) {
+				return nil
+			} else if err == nil && !entry.IsDir() {
+				locations = append(locations, directory+name)
+			}
+			return err
+		})
+		return locations, err
+	}
+	for token, isFirst := "", true; err == nil && (isFirst || token != ""); isFirst = false {
+		var keys []string
+		err = s.remote(ctx, t, directory, at, "list", func(ctx context.Context, f remoteFile) (err error) {
+			keys, token, err = f.page(ctx, token)
+			return err
+		})
+		for _, key := range keys {
+			if name, ok := strings.CutPrefix(key, at.path); ok && !strings.HasSuffix(key, "/") {
+				locations = append(locations, directory+name)
+			}
+		}
+	}
+	return locations, err
+}
+
+func (s *storage) close() {
+	s.http.CloseIdleConnections()
+	s.clouds.Close()
+}
+
 // remoteFile is a file in an object store.
 type remoteFile interface {
 	put(ctx context.Context, data []byte) error
 	// open reads the file. byteRange is empty, or a value for the Range header.
 	open(ctx context.Context, byteRange string) (io.ReadCloser, error)
 	remove(ctx context.Context) error
+	// page lists the keys that start with the file's key. The tokens of the first and after the last page are empty.
+	page(ctx context.Context, token string) (keys []string, next string, err error)
 	// classify marks an error as retriable if loading the table again can help. That also renews the
 	// credentials that the catalog vends.
 	classify(err error) error
@@ -288,7 +328,7 @@ func (s *storage) remote(ctx context.Context, t *loaded, location string, at add
 
 // check returns an error if the location or the settings of a table's data files are invalid.
 func (s *storage) check(ctx context.Context, t *loaded) error {
-	location := t.Metadata.path("data", "")
+	location := t.Metadata.directory("data")
 	at, err := s.resolve(location)
 	if err == nil && at.bucket != "" {
 		_, err = s.locate(ctx, t, location, at)

@@ -134,6 +134,15 @@ func (f cloudFile) remove(ctx context.Context) error {
 	return nil
 }
 
+func (f cloudFile) page(ctx context.Context, token string) (keys []string, next string, err error) {
+	const pageKeys = 1000
+	page, err := f.bucket.Page(ctx, blob.Query{Prefix: f.key, Token: token, Size: pageKeys})
+	for _, o := range page.Objects {
+		keys = append(keys, o.Name)
+	}
+	return keys, page.Next, err
+}
+
 func (f cloudFile) classify(err error) error {
 	if !blob.Permanent(err) || f.vended && errors.Is(err, objectstore.ErrCredentials) {
 		return sdk.Retriable(err)

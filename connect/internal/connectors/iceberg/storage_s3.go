@@ -111,6 +111,24 @@ func (f s3File) remove(ctx context.Context) error {
 	return err
 }
 
+func (f s3File) page(ctx context.Context, token string) (keys []string, next string, err error) {
+	request := &s3.ListObjectsV2Input{Bucket: &f.bucket, Prefix: &f.path}
+	if token != "" {
+		request.ContinuationToken = &token
+	}
+	response, err := f.client.ListObjectsV2(ctx, request)
+	if err != nil {
+		return nil, "", err
+	}
+	if response.IsTruncated == nil || (*response.IsTruncated && response.NextContinuationToken == nil) {
+		return nil, "", errors.New("the response is not a complete listing")
+	}
+	for _, o := range response.Contents {
+		keys = append(keys, aws.ToString(o.Key))
+	}
+	return keys, aws.ToString(response.NextContinuationToken), nil
+}
+
 func (s3File) classify(err error) error {
 	if identity.Permanent(err) {
 		return err

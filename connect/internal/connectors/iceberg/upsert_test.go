@@ -80,7 +80,7 @@ func (s *source) lines() (lines []string) {
 func (l *lake) expectJava(t *testing.T, table string, want ...string) {
 	t.Helper()
 	slices.Sort(want)
-	if got := l.java.Run(t, "rows db."+table); !slices.Equal(got, want) {
+	if got := l.javaRows(t, table); !slices.Equal(got, want) {
 		t.Errorf("Java reads %s as\n%q, want\n%q", table, got, want)
 	}
 }

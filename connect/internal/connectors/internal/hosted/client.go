@@ -63,6 +63,13 @@ func (c *Client) WithToken(token *oauthtoken.Cache) *Client {
 	return &out
 }
 
+// WithTransport returns a client like c that sends its HTTP requests through a transport.
+func (c *Client) WithTransport(transport http.RoundTripper) *Client {
+	out := *c
+	out.http = httpclient.Over(transport, 0)
+	return &out
+}
+
 // Close closes the idle connections.
 func (c *Client) Close() {
 	c.http.CloseIdleConnections()

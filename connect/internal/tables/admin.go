@@ -1,0 +1,59 @@
+package tables
+
+import (
+	"net/http"
+
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
+	"github.com/moldau/moldau/internal/service"
+)
+
+// adminPath starts the routes of the command moldau table.
+const adminPath = "/tables"
+
+func (c *Catalog) addAdminRoutes(mux *http.ServeMux) {
+	route := func(pattern string, h handler) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			body, err := h(r)
+			if err != nil {
+				e := classify(err)
+				service.Refuse(w, e.status, e.status, e.message)
+				return
+			}
+			respond(w, http.StatusOK, body)
+		})
+	}
+	route("GET "+adminPath, c.describeTables)
+	route("DELETE "+adminPath+"/{name}", c.administering(func(r *http.Request) (any, error) {
+		return object{}, c.drop(r.Context(), r.PathValue("name"))
+	}))
+	route("POST "+adminPath+"/recover", c.administering(func(r *http.Request) (any, error) {
+		return c.recoverTables(r.Context(), r.URL.Query().Get("rebind") == "true")
+	}))
+}
+
+// administering admits the administrators of the Connect cluster, and audits the request.
+func (c *Catalog) administering(h handler) handler {
+	return func(r *http.Request) (any, error) {
+		service.Audit(r.Context(), "Table", r.PathValue("name"))
+		if err := c.cluster.Access.RequireAdministrator(r.Context()); err != nil {
+			return nil, err
+		}
+		return h(r)
+	}
+}
+
+func (c *Catalog) describeTables(r *http.Request) (any, error) {
+	if err := c.refresh(r.Context()); err != nil {
+		return nil, err
+	}
+	tables, err := c.visible(r.Context(), c.state.all())
+	out := []connectclient.Table{}
+	for _, t := range tables {
+		out = append(out, connectclient.Table{
+			Name: t.Name, Connector: t.Connector, Topics: append([]string{}, topicsOf([]*table{t})...),
+			Location: c.tableLocation(t.UUID), DataFiles: t.DataFiles, Bytes: t.Bytes,
+			UpdatedMs: t.UpdatedMs, Dropped: t.Dropped,
+		})
+	}
+	return out, err
+}

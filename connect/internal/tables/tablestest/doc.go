@@ -1,0 +1,2 @@
+// Package tablestest runs built-in catalogs on a topic in memory.
+package tablestest

@@ -1,0 +1,2 @@
+// Package icebergpy runs PyIceberg and DuckDB for tests.
+package icebergpy
