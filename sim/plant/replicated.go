@@ -167,7 +167,7 @@ func replicated() []Plant {
 		{
 			Name: "rules-of-the-served-image", Scenario: "everything", Conditions: "features=none,acls,retention faults=none,disk-slow:500ms", Duration: 20 * time.Second, By: []string{"liveness"},
 			About: "a broker authorizes with the ACLs of an older image while it opens its replicas",
-			Edits: []Edit{{"broker/request/access/access.go", "Access.OfCaller", "newest != nil {", "newest == nil {"}},
+			Edits: []Edit{{"broker/request/access/access.go", "Access.authorizer", "a.cfg.Newest != nil {", "false {"}},
 		},
 		{
 			Name: "raised-retention-ignored", Scenario: "everything", Conditions: "features=none,retention faults=none", Duration: 40 * time.Second, By: []string{"retention"},

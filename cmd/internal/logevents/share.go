@@ -55,7 +55,7 @@ func shareEvents() []Event {
 			Level:   "WARN",
 			Meaning: "The broker cannot write the failed records of a share group to its dead-letter topic. It keeps trying.",
 			Attrs:   in(Attr{"target", "the dead-letter topic"}, Attr{Key: "error"}),
-			Action:  "Fix the cause in `error`. " +
+			Action: "Fix the cause in `error`. " +
 				"To discard the records, set the group's `errors.deadletterqueue.topic.name` to an empty name.",
 		},
 		{

@@ -123,7 +123,8 @@ func (p *partition) forwardSome(set *settings, letters []window.DeadLetter) (las
 		case isTooLarge && written > 1:
 			b.fillTo = len(raw) / 2
 		case isTooLarge && copies == copyAll && options.Compression.Codec == batch.CodecNone:
-			options.Compression = batch.Compression{Codec: batch.CodecZstd, Level: 9} // its producer may have compressed it
+			// The record's producer may have compressed it too.
+			options.Compression = batch.Compression{Codec: batch.CodecZstd, Level: 9}
 		case isTooLarge && copies == copyAll:
 			return 0, 0, fmt.Errorf("%w: a copy has %d bytes: raise the topic's max.message.bytes and "+
 				"segment.bytes, or set %s=false on the group", err, len(raw), copyProperty)
