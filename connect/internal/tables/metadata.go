@@ -33,6 +33,10 @@ const (
 	positionPrefix = ownPrefix + "position."
 )
 
+// AddTopic is the action of an update that only this catalog has. It restricts a table to the readers of a topic.
+// A schema change needs it, because the names of the columns come from that topic.
+const AddTopic = "moldau-add-topic"
+
 // metadata is the content of a metadata file in format version 2.
 type metadata struct {
 	FormatVersion     int               `json:"format-version"`
@@ -149,6 +153,8 @@ type update struct {
 	SnapshotID  int64   `json:"snapshot-id"`
 	SnapshotIDs []int64 `json:"snapshot-ids"`
 	Updates     map[string]string
+	Topic       string `json:"topic"`
+	TopicDigest int64  `json:"topic-digest"`
 }
 
 // apply makes the changes that the sink can request. file is the location of the unchanged metadata. It returns
@@ -209,6 +215,8 @@ func (m *metadata) update(u update) error {
 		return m.removeSnapshots(u.SnapshotIDs)
 	case u.Action == "set-properties":
 		return m.setPositions(u.Updates)
+	case u.Action == AddTopic:
+		return m.admit(u.Topic, u.TopicDigest)
 	}
 	return invalid("the update %.100s is not supported", u.Action)
 }
@@ -318,14 +326,21 @@ func (m *metadata) setPositions(positions map[string]string) error {
 		if _, err := fmt.Sscan(positions[key]+" 0", &offset, &timestamp, &digest); err != nil {
 			return invalid("the table property %.200s is not a position", key)
 		}
-		topic := parts[len(parts)-2]
-		if bound, ok := m.topics()[topic]; ok && bound != digest {
-			return invalid("topic %s was recreated or is in another cluster: write to another table, or run "+
-				"'moldau table drop'; after a failover, run 'moldau table recover --rebind'", topic)
+		if err := m.admit(parts[len(parts)-2], digest); err != nil {
+			return err
 		}
 		m.Properties[key] = positions[key]
-		m.bind(map[string]int64{topic: digest})
 	}
+	return nil
+}
+
+// admit binds the table to a topic, unless it has another topic with that name.
+func (m *metadata) admit(topic string, digest int64) error {
+	if bound, ok := m.topics()[topic]; ok && bound != digest {
+		return invalid("topic %s was recreated or is in another cluster: write to another table, or run "+
+			"'moldau table drop'; after a failover, run 'moldau table recover --rebind'", topic)
+	}
+	m.bind(map[string]int64{topic: digest})
 	return nil
 }
 

@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -93,6 +94,23 @@ func TestBuiltinConfiguration(t *testing.T) {
 		if err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: got %v", location, err)
 		}
+	}
+}
+
+// The readers of a table need a further topic's permission as soon as the table has that topic's columns.
+func TestSchemaChangeRestrictsReaders(t *testing.T) {
+	site, s := newSite(t, "warehouse="+t.TempDir()), newSource(0)
+	properties := upserting + "iceberg.tables.evolve-schema-enabled=true "
+	settle(t, site.open(properties), s.upsert(1, 1))
+	writer := site.open(properties + "iceberg.control.commit.interval-ms=3600000")
+	records := s.emit(object{"id": int64(2)}, object{"id": int64(2), "salary": int64(1)})
+	records[0].From.Topic = "payroll"
+	must(t, writer.Put(t.Context(), records))
+	stored, err := json.Marshal(writer.tables["db.t"].loaded.Metadata.Properties)
+	must(t, err)
+	text := string(stored)
+	if !strings.Contains(text, `"moldau.topic.payroll"`) || strings.Contains(text, "/payroll/") {
+		t.Errorf("before the first commit of the topic, the table has the properties %s", text)
 	}
 }
 

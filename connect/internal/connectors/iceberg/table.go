@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/connect/internal/connectors/internal/tabular"
+	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -178,9 +179,17 @@ func (t *table) evolve(ctx context.Context, r *sdk.Record, misfit error) error {
 		s.ID = max(s.ID, other.ID+1)
 	}
 	const lastAdded = -1
+	updates := []any{
+		object{"action": "add-schema", "schema": s, "last-column-id": e.lastID},
+		object{"action": "set-current-schema", "schema-id": lastAdded},
+	}
+	if m.isBuiltin {
+		digest := tabular.PositionOf(r).Topic
+		updates = append(updates, object{"action": tables.AddTopic, "topic": r.From.Topic, "topic-digest": digest})
+	}
 	_, err = t.catalog.commit(ctx, t.name, m,
 		[]object{{"type": "assert-current-schema-id", "current-schema-id": m.SchemaID}, {"type": "assert-last-assigned-field-id", "last-assigned-field-id": m.LastColumnID}},
-		object{"action": "add-schema", "schema": s, "last-column-id": e.lastID}, object{"action": "set-current-schema", "schema-id": lastAdded})
+		updates...)
 	if err == nil {
 		t.Logger.Info("changed the schema of a table", "table", t.name)
 	} else if !hasStatus(err, http.StatusConflict) {
