@@ -16,6 +16,7 @@ func TestInvalidConfig(t *testing.T) {
 		"invalid number of partitions 0 for topic t": {Topics: map[string]int{"t": 0}},
 		`cannot create topic "a b"`:                  {Topics: map[string]int{"a b": 1}},
 		"property listeners cannot be set":           {Properties: map[string]string{"listeners": "PLAINTEXT://x:1"}},
+		"has 3 brokers":                              {Properties: map[string]string{"default.replication.factor": "4"}},
 		"num.partitions":                             {Properties: map[string]string{"num.partitions": "many"}},
 		"unknown broker property typo":               {Properties: map[string]string{"typo": "1"}},
 		"invalid settle time":                        {Settle: -1},

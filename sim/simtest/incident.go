@@ -179,7 +179,7 @@ func (c *Cluster) current() *incident {
 // message, and reports whether to forward it.
 func (c *Cluster) intercept(x exchange) bool {
 	if x.frame == nil {
-		c.noteClient(x.clientID)
+		c.noteClient(&x)
 		c.noteMember(&x)
 	}
 	c.awaitResume(x.clientID, false)

@@ -111,6 +111,11 @@ func (c *Cluster) newNode(id int32, host string, fixed map[string]string) (*node
 			return nil, fmt.Errorf("property %s cannot be set in a simulated cluster", name)
 		}
 		all[name] = c.cfg.Properties[name]
+		// Clients would wait indefinitely for such a topic. The node rejects a value that is not a number.
+		replicas, _ := strconv.Atoi(all[name])
+		if strings.HasSuffix(name, ".replication.factor") && replicas > brokerCount {
+			return nil, fmt.Errorf("%s is %d, but a simulated cluster has %d brokers", name, replicas, brokerCount)
+		}
 	}
 	n := &node{id: id, host: host, clock: simclock.New(simcore.ProcessTime{}, nil)}
 	for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // clientsMax is the maximum number of client IDs that the cluster remembers for its error messages.
@@ -17,7 +19,7 @@ type reach int
 const (
 	// unreached means that the fault has not occurred yet.
 	unreached reach = iota
-	// exposed means that the fault has occurred, and the target has not sent a request since.
+	// exposed means that the fault has occurred, and the target has done no work since.
 	exposed
 	// reached means that the fault has hit a message of the target, or that the target was active after the fault.
 	reached
@@ -52,15 +54,29 @@ func (c *Cluster) advance(to reach) {
 }
 
 // noteClient records that a client has sent a request.
-func (c *Cluster) noteClient(clientID string) {
+func (c *Cluster) noteClient(x *exchange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.clients) < clientsMax {
-		c.clients[clientID] = true
+		c.clients[x.clientID] = true
 	}
-	if in := c.current(); in != nil && in.reach == exposed && in.aimsAt(clientID) {
+	if in := c.current(); in != nil && in.reach == exposed && in.aimsAt(x.clientID) && in.affects(x.request) {
 		in.reach = reached
 	}
+}
+
+// affects reports whether a request shows that its client experiences the incident. An idle client also
+// reconnects and requests metadata, and a closing one commits and leaves its group.
+func (in *incident) affects(request kmsg.Request) bool {
+	switch r := request.(type) {
+	case *kmsg.JoinGroupRequest:
+		return in.name == RebalanceStorm
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return in.name == RebalanceStorm && r.MemberEpoch >= 0
+	case *kmsg.ProduceRequest, *kmsg.FetchRequest, *kmsg.ShareFetchRequest:
+		return in.name != RebalanceStorm
+	}
+	return false
 }
 
 // missed returns an error if an incident has a target and has not reached it. The caller must hold mu.

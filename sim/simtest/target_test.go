@@ -47,8 +47,9 @@ func TestVerdictFailsIfTheTargetMissesTheFault(t *testing.T) {
 		bubbles(t, 1, func(t *testing.T, c *simtest.Cluster) {
 			must(t, c.InjectAt(simtest.RollingRestart, "app"))
 			_, _ = connect(t, c, 1, "app").produce()
+			time.Sleep(time.Second)             // seed 0 stops broker 2 first
+			connect(t, c, 1, "app").partition() // an idle client does this too
 			if active {
-				time.Sleep(time.Second) // seed 0 stops broker 2 first
 				_, _ = connect(t, c, 1, "app").fetch()
 				finish(t, c)
 				return
