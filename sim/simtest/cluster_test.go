@@ -16,7 +16,6 @@ func TestInvalidConfig(t *testing.T) {
 		"invalid number of partitions 0 for topic t": {Topics: map[string]int{"t": 0}},
 		`cannot create topic "a b"`:                  {Topics: map[string]int{"a b": 1}},
 		"property listeners cannot be set":           {Properties: map[string]string{"listeners": "PLAINTEXT://x:1"}},
-		"has 3 brokers":                              {Properties: map[string]string{"default.replication.factor": "4"}},
 		"num.partitions":                             {Properties: map[string]string{"num.partitions": "many"}},
 		"unknown broker property typo":               {Properties: map[string]string{"typo": "1"}},
 		"invalid settle time":                        {Settle: -1},
@@ -24,6 +23,9 @@ func TestInvalidConfig(t *testing.T) {
 		"with a port up to 65533":                    {Listen: "127.0.0.1:65534"},
 		"set the advertised host":                    {Listen: "0.0.0.0:0"},
 		"requires a listen address":                  {AdvertisedHost: "x"},
+
+		"also set super.users": {Properties: map[string]string{"authorizer.class.name": "any"}},
+		"has 3 brokers":        {Properties: map[string]string{"default.replication.factor": "4"}},
 	} {
 		synctest.Test(t, func(t *testing.T) { // the bubble also detects leaked goroutines
 			_, err := simtest.Start(cfg)

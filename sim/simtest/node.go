@@ -2,6 +2,7 @@ package simtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -116,6 +117,11 @@ func (c *Cluster) newNode(id int32, host string, fixed map[string]string) (*node
 		if strings.HasSuffix(name, ".replication.factor") && replicas > brokerCount {
 			return nil, fmt.Errorf("%s is %d, but a simulated cluster has %d brokers", name, replicas, brokerCount)
 		}
+	}
+	exempts := all["super.users"] != "" || all["allow.everyone.if.no.acl.found"] != ""
+	if all["authorizer.class.name"] != "" && !exempts {
+		return nil, errors.New("authorizer.class.name would deny the nodes' own requests: " +
+			"also set super.users=User:ANONYMOUS")
 	}
 	n := &node{id: id, host: host, clock: simclock.New(simcore.ProcessTime{}, nil)}
 	for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -112,8 +112,16 @@ async function startBroker({ nodes = 1, ...options } = {}) {
 async function startSimulation({ seed = 0, settleMs = 5000, ...options } = {}) {
   const flags = [`--seed=${seed}`, `--settle=${settleMs}ms`, ...clusterFlags(options)];
   const { broker, http } = await start(['sim', 'serve', ...flags]);
+  // A test that forgets to close the simulation must still fail if an incident never occurred.
+  const close = () => {
+    process.off('beforeExit', close);
+    return broker.close();
+  };
+  process.on('beforeExit', close);
   return {
     ...broker,
+    close,
+    [Symbol.asyncDispose]: close,
     async inject(incident, { clientId, ...rest } = {}) {
       rejectUnknown(rest);
       await call(`${http}/inject`, { incident, client_id: clientId });
