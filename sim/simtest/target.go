@@ -17,8 +17,7 @@ const clientsMax = 20
 type reach int
 
 const (
-	// unreached means that the fault has not occurred yet.
-	unreached reach = iota
+	_ reach = iota // the fault has not occurred yet
 	// exposed means that the fault has occurred, and the target has done no work since.
 	exposed
 	// reached means that the fault has hit a message of the target, or that the target was active after the fault.

@@ -81,6 +81,7 @@ func TestManual(t *testing.T) {
 	root, pages := manualPages(t)
 	for name, text := range pages {
 		withOwnTest := []string{pipelinePage, productionPage, rotationPage, restartPage, runbookPage, testingPage}
+		withOwnTest = append(withOwnTest, "query-a-topic-as-an-iceberg-table.md") // in tests/connect
 		if slices.Contains(withOwnTest, name) || !strings.Contains(text, "\n```sh\n") {
 			continue
 		}
