@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/bench/compare"
@@ -10,7 +11,7 @@ import (
 
 // The chart's dimensions, in pixels.
 const (
-	labelsWidth = 210
+	labelsWidth = 140
 	panelWidth  = 150
 	barWidthMax = 100
 	headHeight  = 92
@@ -33,7 +34,10 @@ text { fill: #f0f6fc } .note { fill: #9198a1 } .page { fill: #0d1117 }
 
 // chart draws the ratios of a table as an SVG image, with one panel of bars for each column.
 func chart(t table, all figures) []byte {
-	const title = "Moldau relative to Apache Kafka, both with default settings"
+	const title = "Moldau relative to Apache Kafka: three nodes with TLS, SCRAM and ACLs, and default settings"
+	t.rows = slices.DeleteFunc(slices.Clone(t.rows), func(r row) bool {
+		return !slices.ContainsFunc(t.columns, func(c column) bool { return all.cell(r, c).ratio > 0 })
+	})
 	var b bytes.Buffer
 	width, height := labelsWidth+panelWidth*len(t.columns), headHeight+rowHeight*len(t.rows)+2*margin
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">`+"\n", width, height)

@@ -32,7 +32,8 @@ func TestPagesMatchFigures(t *testing.T) {
 
 // A renamed load would silently leave its table.
 func TestRowsNameLoads(t *testing.T) {
-	loads := slices.Concat(load.TrafficScenarios(), load.SingleScenarios(0), load.LatencyScenarios(), []load.Scenario{load.LimitedScenario(1)})
+	loads := slices.Concat(load.ProductionScenarios(), load.TrafficScenarios(), load.SingleScenarios(0),
+		load.LatencyScenarios(), []load.Scenario{load.LimitedScenario(1)})
 	for _, table := range tables() {
 		for _, r := range table.rows {
 			if !slices.ContainsFunc(loads, func(s load.Scenario) bool { return s.Name == r.scenario }) {
@@ -43,25 +44,25 @@ func TestRowsNameLoads(t *testing.T) {
 }
 
 func figure(scenario, metric string, system compare.System, median, ratio float64) compare.Figure {
-	return compare.Figure{Part: oneNode, Scenario: scenario, Metric: metric, System: system, Median: median, Ratio: ratio}
+	return compare.Figure{Part: production, Scenario: scenario, Metric: metric, System: system, Median: median, Ratio: ratio}
 }
 
 // A new run replaces its loads completely, and leaves the others.
 func TestNewRun(t *testing.T) {
 	all := figures{
-		figure("lz4.franz", compare.Throughput, compare.MoldauDefault, 161, 0),
-		figure("zstd.franz", compare.CPU, compare.MoldauDefault, 3.6, 0),
+		figure("bulk", compare.Throughput, compare.MoldauDefault, 161, 0),
+		figure("fleet", compare.CPUPerRecord, compare.MoldauDefault, 3.6, 0),
 	}.merge(figures{
-		figure("lz4.franz", compare.CPU, compare.MoldauDefault, 1, 0),
-		figure("lz4.franz", compare.CPU, compare.Kafka, 2, 0.48),
-		figure("lz4.franz", compare.CPU, compare.Baseline, 3, 0.33),
+		figure("bulk", compare.CPU, compare.MoldauDefault, 1, 0),
+		figure("bulk", compare.CPU, compare.Kafka, 2, 0.48),
+		figure("bulk", compare.CPU, compare.Baseline, 3, 0.33),
 	})
 	table := headline().measured(all)
-	want := "| Load | CPU, s/GB |\n|---|---|\n| One node, lz4 | **0.48** (1.0 : 2.0) |\n| One node, zstd | 3.6 |\n"
+	want := "| Load | CPU time |\n|---|---|\n| Fleet | 3.6 |\n| Bulk | **0.48** (1.0 : 2.0) |\n"
 	if got := table.markdown(all); got != want || len(all) != 3 {
 		t.Errorf("%d figures:\n%s", len(all), got)
 	}
 	if svg := string(chart(table, all)); strings.Count(svg, `<rect class="better"`) != 1 || !strings.Contains(svg, `width="48"`) || !strings.Contains(svg, ">0.48<") {
-		t.Errorf("the chart lacks the bar of lz4:\n%s", svg)
+		t.Errorf("the chart lacks the bar of the bulk load:\n%s", svg)
 	}
 }

@@ -27,11 +27,14 @@ type column struct {
 
 // holds reports whether a figure belongs in the column's cell of a row.
 func (c column) holds(r row, f compare.Figure) bool {
-	if r.scenario == pacedLoad && c.metric == compare.CPU {
-		c.driver = ""
-		c.metric = compare.CPUPerRecord
-	}
-	return f.Part == r.part && f.Scenario == r.scenario+c.driver && f.Metric == c.metric && (f.System == c.peer || f.System == compare.MoldauDefault)
+	compared := f.System == c.peer || f.System == compare.MoldauDefault
+	return compared && f.Part == r.part && f.Scenario == r.scenario+c.driver && c.measures(f)
+}
+
+// measures reports whether a figure has the column's metric. A load with a rate counts in records, not in bytes.
+func (c column) measures(f compare.Figure) bool {
+	inRecords := map[string]string{compare.CPU: compare.CPUPerRecord, compare.Throughput: compare.Capacity}
+	return f.Metric == c.metric || f.Metric == inRecords[c.metric]
 }
 
 func (t table) shows(f compare.Figure) bool {

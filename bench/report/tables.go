@@ -1,33 +1,23 @@
 package main
 
-import (
-	"slices"
-
-	"github.com/moldau/moldau/bench/compare"
-)
+import "github.com/moldau/moldau/bench/compare"
 
 const (
+	production = "production"
 	oneNode    = "defaults-1"
-	threeNodes = "defaults-3"
-	// pacedLoad has only one driver, and its CPU time is per record.
-	pacedLoad = "rate-1k"
 
+	overviewPage  = "docs/benchmarks.md"
 	producersPage = "docs/benchmarks/producers.md"
 	consumersPage = "docs/benchmarks/consumers.md"
 )
 
 // traffic returns the rows of the loads that run with several drivers.
-func traffic() (rows []row) {
-	loads := [][2]string{
-		{"lz4", "lz4"}, {"snappy", "snappy"}, {"gzip", "gzip"}, {"zstd", "zstd"},
-		{"1k-16k", "16 KiB batches"}, {"1k-large", "1 MiB batches"}, {"50-producers", "50 producers"},
+func traffic() []row {
+	return []row{
+		{"lz4", oneNode, "lz4"}, {"snappy", oneNode, "snappy"}, {"gzip", oneNode, "gzip"}, {"zstd", oneNode, "zstd"},
+		{"16 KiB batches", oneNode, "1k-16k"}, {"1 MiB batches", oneNode, "1k-large"},
+		{"50 producers", oneNode, "50-producers"},
 	}
-	for _, nodes := range [][2]string{{threeNodes, "Three nodes, "}, {oneNode, "One node, "}} {
-		for _, l := range loads {
-			rows = append(rows, row{nodes[1] + l[1], nodes[0], l[0]})
-		}
-	}
-	return rows
 }
 
 // versus returns the columns that compare CPU time and throughput with a peer.
@@ -39,20 +29,31 @@ func versus(peer compare.System) []column {
 	}
 }
 
-// headline returns the table that the chart also shows. It begins with three nodes, as production does.
+// kafka returns a column that compares a metric with Kafka's.
+func kafka(title, driver, metric string) column { return column{title, driver, metric, compare.Kafka} }
+
+// headline returns the table that the chart also shows.
 func headline() table {
-	rows := traffic()
-	rows = slices.Insert(rows, len(rows)/2, row{"Three nodes, 1,000 records/s", threeNodes, pacedLoad})
-	return table{"docs/benchmarks.md", "headline", rows, append(versus(compare.Kafka),
-		column{"p50, ms", "", compare.EndToEndP50, compare.Kafka}, column{"p99, ms", "", compare.EndToEndP99, compare.Kafka})}
+	rows := []row{
+		{"Fleet", production, "fleet"}, {"OpenMessaging", production, "openmessaging"},
+		{"Sparse", production, "sparse"}, {"Java clients", production, "java"},
+		{"Bulk", production, "bulk"}, {"Capacity", production, "capacity"},
+	}
+	return table{overviewPage, "headline", rows, []column{
+		kafka("CPU time", "", compare.CPU), kafka("Throughput", "", compare.Throughput),
+		kafka("p99, ms", "", compare.EndToEndP99), kafka("RSS, MB", "", compare.RSS),
+	}}
 }
 
 func tables() []table {
-	kafka := func(title, driver, metric string) column { return column{title, driver, metric, compare.Kafka} }
 	cpu, disk := kafka("CPU, s/GB", "", compare.CPU), kafka("Disk bytes per log byte", "", compare.DiskBytes)
 	mbs, rss := kafka("MB/s", "", compare.Throughput), kafka("RSS, MB", "", compare.RSS)
 	return []table{
 		headline(),
+		{overviewPage, "partitions", []row{
+			{"100 partitions", production, "spread-100"}, {"10,000 partitions", production, "spread-10k"},
+		}, []column{kafka("CPU, µs/record", "", compare.CPU), kafka("p99, ms", "", compare.EndToEndP99), rss}},
+		{producersPage, "defaults", traffic(), versus(compare.Kafka)},
 		{producersPage, "durable", traffic(), versus(compare.KafkaFlush)},
 		{producersPage, "resources", traffic(), []column{
 			kafka("Machine CPU, s/GB", ".franz", compare.MachineCPU), kafka(disk.title, ".franz", compare.DiskBytes), kafka(rss.title, ".franz", compare.RSS),
@@ -67,7 +68,6 @@ func tables() []table {
 		{consumersPage, "consumers", []row{{"`consume`", oneNode, "consume"}, {"`tailing`", oneNode, "tailing"}, {"`lagging`", oneNode, "lagging"}}, []column{cpu, mbs}},
 		{consumersPage, "latency", []row{
 			{"One node, 1,000 records/s", oneNode, "rate-1k"}, {"One node, 10,000 records/s", oneNode, "rate-10k"},
-			{"Three nodes, 10,000 records/s", threeNodes, "rate-10k"},
 		}, []column{
 			kafka("p50, ms", "", compare.EndToEndP50), kafka("p99, ms", "", compare.EndToEndP99), kafka("p99.9, ms", "", compare.EndToEndP999),
 			{"p99 against `flush.messages=1`, ms", "", compare.EndToEndP99, compare.KafkaFlush},
