@@ -95,7 +95,8 @@ func describeOthers(layers [3]brokerLayer, names []string) (out []Description) {
 func describe(l *Layers, entries []*Entry, names []string) []Description {
 	var out []Description
 	for _, e := range entries {
-		if e.Internal || l.unsetMirrorEntry(e) || l.unsetReplicaTarget(e) || names == nil && (l.unsetSchemaEntry(e) || l.unsetZoneEntry(e)) || names != nil && !slices.Contains(names, e.Name) {
+		isSelected := slices.Contains(names, e.Name) || (names == nil && !l.isDescribedOnlyByName(e))
+		if !isSelected || e.Internal || l.unsetMirrorEntry(e) || l.unsetReplicaTarget(e) {
 			continue
 		}
 		f := l.effective(e)

@@ -27,6 +27,7 @@ func newIndex() index {
 	for _, part := range [][]Entry{
 		nodeEntries(), networkEntries(), logEntries(), replicaEntries(), groupEntries(), perGroupEntries(),
 		transactionEntries(), securityEntries(), remoteEntries(), topicEntries(), moldauEntries(), backupEntries(), scrubEntries(), mirrorEntries(), schemaEntries(), zoneEntries(), extraEntries(),
+		topicTableEntries(),
 	} {
 		for i := range part {
 			e := &part[i]

@@ -44,6 +44,9 @@ func (x *decisionBuilder) configConsequences(r metaimage.Resource, after namedSe
 		if rejected := x.checkTopicPath(r.Name, before.Topic, after); rejected != nil {
 			return nil, rejected
 		}
+		if rejected := x.checkTopicTable(r.Name, after); rejected != nil {
+			return nil, rejected
+		}
 		rewinds, rejected := x.mirrorConsequences(x.img.TopicByName(r.Name), before.Topic, after)
 		if rejected != nil {
 			return nil, rejected

@@ -121,6 +121,9 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 	if rejected := c.x.checkTopicPath(requested.Topic, noSettings{}, values); rejected != nil {
 		return rejected
 	}
+	if rejected := c.x.checkTopicTable(requested.Topic, values); rejected != nil {
+		return rejected
+	}
 	inherited, err := c.x.inheritedSettings(requested, layers)
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func (table) ValidateTopic(name, value string) error {
 		if n, err := strconv.Atoi(value); err != nil || n < 1 {
 			return fmt.Errorf("Invalid value %s for configuration %s", value, name)
 		}
-	case configUnclean, "cleanup.policy", "retention.ms":
+	case configUnclean, "cleanup.policy", "retention.ms", "moldau.table.enable":
 	case "moldau.durability":
 		if value != "sync" && value != "os" {
 			return fmt.Errorf("Invalid value %s for configuration %s", value, name)

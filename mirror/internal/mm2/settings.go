@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/protocol/ownership"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
+	"github.com/moldau/moldau/internal/protocol/topictable"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
 	"github.com/moldau/moldau/internal/protocol/zones"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
@@ -27,7 +28,8 @@ import (
 // copyable reports whether a flow may copy a topic property. Schema validation would reject the flow's own
 // records, because the remote topic has another name and another registry. The target also has other racks.
 func copyable(name string) bool {
-	return !ownership.IsLocal(name) && !schemaapi.IsProperty(name) && !zones.IsProperty(name)
+	return !ownership.IsLocal(name) && !schemaapi.IsProperty(name) && !zones.IsProperty(name) &&
+		!topictable.IsProperty(name)
 }
 
 // copiedConfigs returns the properties of a topic that the flow copies. If defaults is true, the
