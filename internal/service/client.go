@@ -33,6 +33,15 @@ func (h *Host) Client(opts ...kgo.Opt) (*kgo.Client, error) {
 	return h.client(h.clients.security.own, opts)
 }
 
+// ClientWithPassword is like Client, but the client signs in as another user, with the service's SASL mechanism.
+func (h *Host) ClientWithPassword(user, password string, opts ...kgo.Opt) (*kgo.Client, error) {
+	mechanism, err := h.clients.security.password(user, password)
+	if err != nil {
+		return nil, err
+	}
+	return h.client([]kgo.Opt{kgo.SASL(mechanism)}, opts)
+}
+
 // Login returns the service's own user name and password, for calls to other services of the same
 // node. Both are empty if the service has no password.
 func (h *Host) Login() (user, password string) {

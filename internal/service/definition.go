@@ -77,9 +77,21 @@ type Definition struct {
 	// Rights returns the ACLs, without a principal, that the service's user needs on a cluster with
 	// an authorizer. It is nil if the service needs none.
 	Rights func(*Settings) []acl.Rule
+	// SecondUser is nil if all of the service's work has one user.
+	SecondUser *SecondUser
 	// Run runs the service. It returns nil after ctx is canceled, or an error if it cannot
 	// continue. It is called again, with a new Host, if a state topic was replaced.
 	Run func(ctx context.Context, h *Host) error
+}
+
+// SecondUser describes a user for work that needs permissions which the service's callers must not be able to use.
+// A node that creates the service's user also creates this one, if Rights returns any ACL.
+type SecondUser struct {
+	// Name follows the prefix moldau- in the user's name.
+	Name string
+	// UserSetting and PasswordSetting name the settings in which the service receives the credentials.
+	UserSetting, PasswordSetting string
+	Rights                       func(*Settings) []acl.Rule
 }
 
 // Property is a property of a service's configuration, for Definition.Check.

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/internal/protocol/ownership"
+	"github.com/moldau/moldau/internal/protocol/topictable"
 )
 
 // This file finds the settings that another tool owns. A plan leaves them unchanged, because that tool would
@@ -122,7 +123,8 @@ func (o *observer) readMirroredACLs(ctx context.Context) error {
 // User:moldau-connect-1, or User:moldau-connect if the instances share it.
 func isServiceUser(principal string) bool {
 	rest, ours := strings.CutPrefix(principal, "User:moldau-")
-	if ours && slices.Contains([]string{"audit", "balancer", "connect", "console", "mirror", "registry", "rest", "sql"}, rest) {
+	shared := []string{"audit", "balancer", "connect", "console", "mirror", "registry", "rest", "sql", topictable.User}
+	if ours && slices.Contains(shared, rest) {
 		return true
 	}
 	service := strings.TrimRight(rest, "0123456789")

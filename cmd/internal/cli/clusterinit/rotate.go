@@ -170,6 +170,9 @@ func (r *rotator) advance(ctx context.Context, s step) error {
 	u := users{nodes: r.nodes(), services: []string{rulecheck.ReservedPrefix + "audit"}}
 	for _, def := range r.options.services {
 		u.services = append(u.services, rulecheck.ReservedPrefix+def.Name)
+		if def.SecondUser != nil {
+			u.services = append(u.services, rulecheck.ReservedPrefix+def.SecondUser.Name)
+		}
 	}
 	connector, err := u.asNode()
 	if err != nil {

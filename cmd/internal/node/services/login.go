@@ -106,7 +106,7 @@ func (s *Login) connection(def *service.Definition, l config.Listener, own []pro
 	if def.Rights != nil {
 		rules = def.Rights(settings)
 	}
-	name := s.userOf(def)
+	name := s.userOf(def.Name)
 	password, err := s.CreateUser(name, rules)
 	if err != nil {
 		return nil, err
@@ -114,7 +114,18 @@ func (s *Login) connection(def *service.Definition, l config.Listener, own []pro
 	add("sasl.mechanism", passwordMechanisms[i])
 	add("sasl.jaas.config", admin.JAASConfig(name, password))
 	add("authentication.method", "BASIC") // otherwise any client of the service's port would act with this user's permissions
-	return given, nil
+	second, err := s.secondUser(def.SecondUser, settings)
+	return append(given, second...), err
+}
+
+// secondUser creates a service's second user, if it needs one, and returns the properties with its credentials.
+func (s *Login) secondUser(u *service.SecondUser, settings *service.Settings) ([]properties.Property, error) {
+	if u == nil || len(u.Rights(settings)) == 0 || settings.Given(u.UserSetting) {
+		return nil, nil
+	}
+	name := s.userOf(u.Name)
+	password, err := s.CreateUser(name, u.Rights(settings))
+	return []properties.Property{{Name: u.UserSetting, Value: name}, {Name: u.PasswordSetting, Value: password}}, err
 }
 
 // checkCallers returns an error if a service would connect with the node's certificate, and thus as
@@ -136,11 +147,11 @@ func checkCallers(def *service.Definition, file string, given []properties.Prope
 }
 
 // userOf returns the name of a service's user.
-func (s *Login) userOf(def *service.Definition) string {
+func (s *Login) userOf(name string) string {
 	if s.Config.ServicesSecret != "" {
-		return "moldau-" + def.Name + s.Config.ServicesUserSuffix
+		return "moldau-" + name + s.Config.ServicesUserSuffix
 	}
-	return broker.ServiceUserName(def.Name, s.Config.NodeID)
+	return broker.ServiceUserName(name, s.Config.NodeID)
 }
 
 // clientTLSProperties returns the names of the listener properties that its clients also need.
