@@ -52,9 +52,10 @@ func runWithCatalog(ctx context.Context, h *service.Host, all worker.Connectors)
 		Warehouse: warehouse.Location, Store: warehouse, ClientDefaults: warehouse.ClientDefaults(),
 		Topic: h.Settings.Text(tables.TopicSetting), Clock: h.Clock, Entropy: h.Entropy, Logger: h.Logger,
 	})
-	sink := iceberg.SinkWith(&iceberg.Builtin{Warehouse: warehouse, Transport: catalog.Transport})
+	builtin := &iceberg.Builtin{Warehouse: warehouse, Transport: catalog.Transport, Has: catalog.Has}
+	sink := iceberg.SinkWith(builtin)
 	all[slices.IndexFunc(all, func(c *sdk.Connector) bool { return c.Name == sink.Name })] = sink
-	return distributed.ServiceWith(all, catalog).Run(ctx, h)
+	return distributed.ServiceWith(all, &distributed.Tables{Catalog: catalog, Sink: builtin.TopicSink()}).Run(ctx, h)
 }
 
 // available returns the built-in connectors, the custom connectors and the plugins. It logs and

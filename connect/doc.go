@@ -11,6 +11,8 @@
 //	distributed assembles a worker in distributed mode
 //	journal     reads and writes one of the internal topics
 //	tables      the built-in Iceberg catalog
+//	tablemanager keeps a connector for each topic that is a table
+//	tabletask   what the worker and the Iceberg sink exchange for such a table
 //	sdk         the API for writing connectors
 //	connectors  one directory per external system, and one that runs plugins
 //	python      the Python library for plugins

@@ -90,23 +90,27 @@ type target struct {
 	codec *serde.Codec
 }
 
+func newRegistry(c *sdk.Config, o Options) (*serde.Registry, error) {
+	config := serde.Config{URL: strings.TrimSpace(strings.Split(c.Text("schema.registry.url"), ",")[0]), Token: c.Text("bearer.auth.token"), HTTP: o.HTTP}
+	config.IgnoreRules = c.Bool(serde.IgnoreRulesProperty)
+	if c.Lower("basic.auth.credentials.source") == "user_info" || c.Given("basic.auth.user.info") {
+		config.User, config.Password, _ = strings.Cut(c.Text("basic.auth.user.info"), ":")
+	}
+	if config.URL == ownRegistryURL {
+		config.HTTP = o.Registry
+	} else if c.Text("proxy.host") != "" {
+		proxy, err := url.Parse("http://" + net.JoinHostPort(c.Text("proxy.host"), fmt.Sprint(c.Number("proxy.port"))))
+		if err != nil || proxy.Path != "" || proxy.User != nil {
+			return nil, errors.New("proxy.host must be a host name or an IP address, and requires proxy.port")
+		}
+		config.HTTP = httpclient.WithProxy(config.HTTP, proxy)
+	}
+	return serde.NewRegistry(config)
+}
+
 func openRegistry(newFormat func(*sdk.Config) format) func(*sdk.Config, Options) (Converter, error) {
 	return func(c *sdk.Config, o Options) (Converter, error) {
-		config := serde.Config{URL: strings.TrimSpace(strings.Split(c.Text("schema.registry.url"), ",")[0]), Token: c.Text("bearer.auth.token"), HTTP: o.HTTP}
-		config.IgnoreRules = c.Bool(serde.IgnoreRulesProperty)
-		if c.Lower("basic.auth.credentials.source") == "user_info" || c.Given("basic.auth.user.info") {
-			config.User, config.Password, _ = strings.Cut(c.Text("basic.auth.user.info"), ":")
-		}
-		if config.URL == ownRegistryURL {
-			config.HTTP = o.Registry
-		} else if c.Text("proxy.host") != "" {
-			proxy, err := url.Parse("http://" + net.JoinHostPort(c.Text("proxy.host"), fmt.Sprint(c.Number("proxy.port"))))
-			if err != nil || proxy.Path != "" || proxy.User != nil {
-				return nil, errors.New("proxy.host must be a host name or an IP address, and requires proxy.port")
-			}
-			config.HTTP = httpclient.WithProxy(config.HTTP, proxy)
-		}
-		registry, err := serde.NewRegistry(config)
+		registry, err := newRegistry(c, o)
 		if err != nil {
 			return nil, err
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/connect/internal/herder"
 	"github.com/moldau/moldau/connect/internal/journal"
 	"github.com/moldau/moldau/connect/internal/monitor"
+	"github.com/moldau/moldau/connect/internal/tablemanager"
 	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
@@ -38,11 +39,11 @@ const connectBackoff = time.Second
 func Service(connectors worker.Connectors) service.Definition { return ServiceWith(connectors, nil) }
 
 // ServiceWith is like Service, but the worker also serves a built-in Iceberg catalog, unless that is nil.
-func ServiceWith(connectors worker.Connectors, catalog *tables.Catalog) service.Definition {
+func ServiceWith(connectors worker.Connectors, builtin *Tables) service.Definition {
 	return service.Definition{
 		Name: "connect", About: "a Kafka Connect worker with connectors written in Go", Port: 8083, Settings: settings(), Rights: requiredACLs,
-		GroupSetting: "group.id", StopWaitSetting: "task.shutdown.graceful.timeout.ms",
-		Run: func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors, catalog) },
+		GroupSetting: "group.id", StopWaitSetting: "task.shutdown.graceful.timeout.ms", SecondUser: tablesUser(),
+		Run: func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors, builtin) },
 	}
 }
 
@@ -149,7 +150,7 @@ func Converters(set *service.Settings) map[string]string {
 	return out
 }
 
-func run(ctx context.Context, h *service.Host, connectors worker.Connectors, catalog *tables.Catalog) error {
+func run(ctx context.Context, h *service.Host, connectors worker.Connectors, builtin *Tables) error {
 	set := h.Settings
 	client, err := h.Client()
 	if err != nil {
@@ -228,8 +229,15 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors, cat
 			return err
 		}
 	}
-	if catalog != nil {
-		tableLog, err := attachCatalog(ctx, h, catalog, herd, clusterID, fail)
+	var catalog *tables.Catalog
+	var manager *tablemanager.Manager
+	if builtin != nil {
+		if herd.Worker.Tables, err = newTableWorker(h, herd.Worker, builtin.Sink); err != nil {
+			return err
+		}
+		catalog = builtin.Catalog
+		manager = &tablemanager.Manager{Herder: herd, Catalog: catalog, Client: herd.Worker.Tables.LagClient}
+		tableLog, err := attachCatalog(ctx, h, manager, clusterID, fail)
 		if err != nil {
 			return err
 		}
@@ -250,6 +258,10 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors, cat
 	observer := monitor.New(herd)
 	h.Metrics.MustRegister(observer)
 	herding.Go(func() { observer.Run(working) })
+	if manager != nil {
+		h.Metrics.MustRegister(manager.Metrics())
+		herding.Go(func() { manager.Run(working) })
+	}
 	h.Ready()
 	return h.Serve(ctx, restrictAdmin(set, tables.Handler(catalog, api.New(api.Config{
 		Herder: herd, HTTP: h.Peers(), Logger: logger, ClusterID: clusterID, Version: version, Levels: levels, Monitor: observer,

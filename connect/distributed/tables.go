@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/connect/internal/herder"
 	"github.com/moldau/moldau/connect/internal/journal"
+	"github.com/moldau/moldau/connect/internal/tablemanager"
 	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/client/kafkaclient/drill"
@@ -20,9 +20,9 @@ import (
 // attachCatalog connects the catalog to the cluster, and returns its topic, which the caller must run. A missing
 // topic is created again, because the catalog notices that, and the warehouse has all that a recovery needs.
 func attachCatalog(
-	ctx context.Context, h *service.Host, catalog *tables.Catalog, herd *herder.Herder,
-	clusterID string, fail func(error),
+	ctx context.Context, h *service.Host, manager *tablemanager.Manager, clusterID string, fail func(error),
 ) (*journal.Journal, error) {
+	catalog, herd := manager.Catalog, manager.Herder
 	log, err := journal.Open(ctx, journal.Config{
 		Topic: catalog.Topic, Partitions: 1, Replicas: int16(h.Settings.Number("config.storage.replication.factor")),
 		Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: herd.Logger, Health: h,
@@ -35,9 +35,9 @@ func attachCatalog(
 		return nil, fmt.Errorf("topic %s has %d partitions, but the catalog needs one", log.Topic, log.Partitions)
 	}
 	catalog.Attach(tables.Cluster{
-		ID: clusterID, Log: log, Access: service.ConnectorsOf(herd.Configs.Topic),
+		ID: clusterID, Log: log, Access: service.ConnectorsOf(herd.Configs.Topic), Tasks: manager,
 		TopicIDs: func(ctx context.Context, names []string) (map[string][16]byte, error) {
-			return topicIDs(ctx, herd.Client, names)
+			return topicIDs(ctx, manager.Client, names)
 		},
 		IsDrill: func(ctx context.Context) (bool, error) { return drill.Active(ctx, herd.Client) },
 		IsActive: func(ctx context.Context, name string) (bool, error) {

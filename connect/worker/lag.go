@@ -16,6 +16,8 @@ import (
 // SinkLag returns, for each topic of a sink connector, the number of offsets after its committed
 // offsets. It does not need a running task. It returns nil for a source connector.
 func (w *Worker) SinkLag(ctx context.Context, client *kgo.Client, config map[string]string) (map[string]int64, error) {
+	w = w.For(config)
+	client = cmp.Or(w.LagClient, client)
 	if c, err := w.Connectors.Find(config["connector.class"]); err != nil || c.Kind != sdk.Sink {
 		return nil, nil
 	}

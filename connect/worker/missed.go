@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/connect/internal/tabletask"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/protocol/capture"
@@ -35,6 +37,9 @@ const assumedPolicy, assumedDeleteRetention = "compact or delete", 24 * time.Hou
 
 // missed returns the error for records that the sink will never receive, or reports them if the user tolerates that.
 func (s *sinkRun) missed(tp sdk.TopicPartition, tolerated bool, cause, remedy string) error {
+	if s.table != nil {
+		return fmt.Errorf("%s: %s", cause, tabletask.ReloadRemedy(tp.Topic))
+	}
 	behavior := s.plan.Common.Lower(missingKey)
 	if behavior == "fail" || (behavior == "" && !tolerated) {
 		return fmt.Errorf("%s. %s, or set %s=warn", cause, remedy, missingKey)
@@ -47,6 +52,11 @@ func (s *sinkRun) missed(tp sdk.TopicPartition, tolerated bool, cause, remedy st
 
 // missedToRetention handles the offsets from next up to start, which the log no longer has.
 func (s *sinkRun) missedToRetention(tp sdk.TopicPartition, next, start int64) error {
+	if s.table != nil {
+		s.sinkMu.Lock()
+		defer s.sinkMu.Unlock()
+		return s.table.Missed(tp.Partition, next, start)
+	}
 	cause := fmt.Sprintf("the offsets %d to %d of %s-%d were deleted before the sink read them, "+
 		"so the destination may lack records or retain deleted rows",
 		next, start-1, tp.Topic, tp.Partition)
@@ -95,7 +105,8 @@ func (s *sinkRun) checkCompacted(
 
 // checkStart handles a sink without an offset whose partition no longer starts at 0. A new copy would lack rows.
 func (s *sinkRun) checkStart(ctx context.Context, tp sdk.TopicPartition, start int64) error {
-	if start <= 0 || s.copyOf(tp.Topic).Mode != sdk.Mirrors || s.plan.resetsOffsets() {
+	needsAll := s.table != nil || s.copyOf(tp.Topic).Mode == sdk.Mirrors
+	if start <= 0 || !needsAll || s.plan.resetsOffsets() {
 		return nil
 	}
 	rules, err := s.cleanupOf(ctx, tp.Topic)
@@ -112,7 +123,7 @@ func (s *sinkRun) cleanupOf(ctx context.Context, topic string) (cleanup, error) 
 	}
 	var described kadm.ResourceConfigs
 	err := s.attempt(ctx, retryTimeout, func() (err error) {
-		described, err = kadm.NewClient(s.client).DescribeTopicConfigs(ctx, topic)
+		described, err = kadm.NewClient(cmp.Or(s.client, s.probing)).DescribeTopicConfigs(ctx, topic)
 		if isDenied(err) {
 			return nil
 		}
@@ -172,7 +183,10 @@ func (s *sinkRun) review(ctx context.Context) error {
 			continue
 		}
 		if capture.Unread(state.next, start, true) > 0 {
-			return s.missedToRetention(tp, state.next, start)
+			if missed := s.missedToRetention(tp, state.next, start); missed != nil {
+				return missed
+			}
+			continue
 		}
 		var behind bool
 		behind, err = s.hasRecords(limited, o.topics[tp.Topic], tp.Partition, max(state.next, start), end.Offset)

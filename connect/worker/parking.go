@@ -53,6 +53,9 @@ func (s *sinkRun) admitPartition(ctx context.Context, p kgo.FetchTopicPartition)
 	if err == nil {
 		err = s.checkUnseen(ctx, tp, state)
 	}
+	if err == nil {
+		err = s.noticeRegisteredKeys(ctx, p.Records)
+	}
 	if err != nil {
 		return 0, err
 	}

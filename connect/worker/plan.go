@@ -321,6 +321,7 @@ func (p *Plan) registryClient(values map[string]string, edges *Edges) *http.Clie
 
 // Divide generates the task configurations of a connector. Its errors never contain secrets.
 func (w *Worker) Divide(ctx context.Context, given map[string]string) ([]map[string]string, error) {
+	w = w.For(given)
 	resolved, secrets, err := w.Secrets.Resolve(given)
 	if err != nil {
 		return nil, err

@@ -180,6 +180,9 @@ const droppedByTransform = "a transform dropped the record"
 
 // decode sets the key, value and headers of r. If it fails, it also returns the failed stage.
 func (s *sinkRun) decode(ctx context.Context, raw *kgo.Record, r *sdk.Record) (stage string, err error) {
+	if s.table != nil {
+		return "VALUE_CONVERTER", s.table.Decode(ctx, raw, r)
+	}
 	if r.Key, err = s.key.Read(ctx, raw.Topic, raw.Key); err != nil {
 		return "KEY_CONVERTER", fmt.Errorf("record key: %w", err)
 	}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/connect/convert"
+	"github.com/moldau/moldau/connect/internal/tabletask"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/base/longlock"
 )
@@ -35,6 +37,7 @@ type sinkRun struct {
 	*task
 	client    *kgo.Client
 	to        sdk.SinkTask
+	table     tabletask.Sink // the same as to, or nil unless the task writes the table of a topic
 	began     clock.Mono
 	limit     batchLimit
 	lease     *lease
@@ -57,7 +60,8 @@ type sinkRun struct {
 	returned             map[string]*topicHeads // for checkUnseen
 	hasher               kgo.TopicPartitioner
 	probing              *kgo.Client
-	polledMs             int64 // when the last poll returned
+	detector             *convert.Detector // set with table
+	polledMs             int64             // when the last poll returned
 	parkedDue, reviewDue clock.Mono
 
 	mu       sync.Mutex
@@ -113,6 +117,12 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.to.Close()) }()
+	defer s.closeProber()
+	if s.table, _ = s.to.(tabletask.Sink); s.table != nil {
+		if err := s.resumeTable(ctx); err != nil {
+			return err
+		}
+	}
 	writing, stopWriting := context.WithCancelCause(ctx)
 	owned, disown := context.WithCancelCause(r.Life)
 	s.owned, s.lease.interrupt = owned, func(cause error) {
@@ -141,7 +151,6 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 	if s.client, err = r.Client(append(opts, t.plan.options("consumer")...)...); err != nil {
 		return err
 	}
-	defer s.closeProber()
 	defer r.CloseClient(s.client)
 	defer s.client.AllowRebalance() // only after the last commit, which a rebalance would reject
 	defer s.forget()

@@ -151,7 +151,9 @@ func (s *sinkRun) convertTruncate(
 		return false, err
 	}
 	var to sdk.Copy
-	if s.plan.Connector.Copy != nil {
+	if s.table != nil {
+		to = s.copyOf(r.Topic)
+	} else if s.plan.Connector.Copy != nil {
 		to = s.plan.Connector.Copy(s.plan.Own, r.Topic)
 	}
 	if !keep || (to.Mode == sdk.NoCopy && r.Value.Value == nil) { // an archive of rows has no place for the event
@@ -187,8 +189,12 @@ func (s *sinkRun) checkTruncate(ctx context.Context, r *sdk.Record, to sdk.Copy,
 	}
 	emptying := cmp.Or(to.Emptying, "delete that table's rows from "+to.Name+" by hand")
 	byHand := fmt.Sprintf("%s, and then set %s=%s:%d", emptying, acknowledgedKey, r.From.Topic, marker.ID)
+	hasGrown := r.Truncate.Ordered && topic.used > int(marker.Partitions)
+	isUnordered := !r.Truncate.Ordered && len(topic.heads) > 1
 	switch {
-	case r.Truncate.Ordered && topic.used > int(marker.Partitions):
+	case s.table != nil && (hasGrown || isUnordered || r.Truncate.Shared):
+		return errUnsafeTruncate
+	case hasGrown:
 		return fmt.Errorf("the source table was truncated before its topic received more partitions, "+
 			"so %s may have later rows: %s, and take a snapshot of the table", to.Name, byHand)
 	case !to.Truncates:
@@ -196,7 +202,7 @@ func (s *sinkRun) checkTruncate(ctx context.Context, r *sdk.Record, to sdk.Copy,
 			s.plan.Connector.Name, byHand, truncateEnabledKey)
 	case to.TruncatesEnabled || s.plan.Common.Bool(truncateEnabledKey):
 		return nil
-	case !r.Truncate.Ordered && len(topic.heads) > 1:
+	case isUnordered:
 		return fmt.Errorf("the source table was truncated, and only one partition has the event, "+
 			"so %s may have later rows: %s, and take a snapshot of the table, or set %s=false to keep the rows",
 			to.Name, byHand, truncateEnabledKey)

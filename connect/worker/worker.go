@@ -63,6 +63,8 @@ type Edges struct {
 	CertifiedHTTP *http.Client
 	// Registry serves the converters that name no registry. It may be nil.
 	Registry *http.Client
+	// LagClient replaces the client that SinkLag receives. It may be nil.
+	LagClient *kgo.Client
 	// Memory and Decompressor limit the records that a task fetches without its consumer.
 	Memory       *budget.Budget
 	Decompressor *fetchlimit.Decompressor
@@ -101,6 +103,8 @@ type Config struct {
 type Worker struct {
 	Config
 	Edges
+	// Tables has the connector and the identity for the tables of topics. It may be nil. See For.
+	Tables *Worker
 
 	mu      sync.Mutex
 	running map[TaskID]*run
@@ -148,7 +152,8 @@ func (w *Worker) Running() map[TaskID]map[string]string {
 // Start starts a task that is not running. It returns immediately.
 func (w *Worker) Start(id TaskID, config map[string]string) {
 	ctx, stop := context.WithCancel(w.Life)
-	r := &run{Worker: w, id: id, config: config, stop: stop, ended: make(chan struct{}), log: w.Logger.With("connector", id.Connector, "task", id.Task)}
+	r := &run{Worker: w.For(config), id: id, config: config, stop: stop, ended: make(chan struct{})}
+	r.log = w.Logger.With("connector", id.Connector, "task", id.Task)
 	w.mu.Lock()
 	w.running[id] = r
 	w.mu.Unlock()

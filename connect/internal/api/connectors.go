@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
+	"github.com/moldau/moldau/internal/protocol/topictable"
 )
 
 // taskID is the JSON form of a task ID.
@@ -37,7 +38,7 @@ func (a *api) infoOf(c *herder.Connector) info {
 }
 
 func (a *api) kind(c *herder.Connector) string {
-	found, err := a.Herder.Worker.Connectors.Find(c.Config["connector.class"])
+	found, err := a.Herder.Worker.For(c.Config).Connectors.Find(c.Config["connector.class"])
 	if err != nil {
 		return "unknown"
 	}
@@ -164,6 +165,9 @@ func (a *api) put(r *http.Request, name string, config map[string]string, target
 	if name == "" || strings.ContainsFunc(name, func(c rune) bool { return c < ' ' || c == 0x7f }) {
 		return 0, nil, statusError(http.StatusBadRequest, "the connector name must not be empty or contain control characters")
 	}
+	if topic, isReserved := topictable.TopicOf(name); isReserved {
+		return 0, nil, errManaged(topic)
+	}
 	if given, ok := config["name"]; ok && given != name {
 		return 0, nil, statusError(http.StatusBadRequest, "Connector name configuration (%s) doesn't match connector name in the URL (%s)", given, name)
 	}
@@ -191,7 +195,25 @@ func (a *api) put(r *http.Request, name string, config map[string]string, target
 }
 
 func (a *api) remove(r *http.Request) (int, any, error) {
+	if err := a.rejectManaged(r); err != nil {
+		return 0, nil, err
+	}
 	return http.StatusNoContent, nil, a.Herder.Delete(r.Context(), r.PathValue("name"))
+}
+
+// rejectManaged rejects a request for the connector of a topic's table, unless no manager would restore it.
+func (a *api) rejectManaged(r *http.Request) error {
+	c := a.Herder.Connector(r.PathValue("name"))
+	if c == nil || !topictable.IsManaged(c.Config) || a.Herder.Worker.Tables == nil {
+		return nil
+	}
+	return errManaged(c.Config["topics"])
+}
+
+func errManaged(topic string) error {
+	return statusError(http.StatusBadRequest, "connectors whose names start with %s write the tables of topics: "+
+		"change the properties moldau.table.* of the topic %s, or run 'moldau table drop' to load it again",
+		topictable.ConnectorPrefix, topic)
 }
 
 func (a *api) target(r *http.Request) (int, any, error) {

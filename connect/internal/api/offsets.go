@@ -16,6 +16,9 @@ func (a *api) offsets(r *http.Request) (int, any, error) {
 }
 
 func (a *api) alterOffsets(r *http.Request) (int, any, error) {
+	if err := a.rejectManaged(r); err != nil {
+		return 0, nil, err
+	}
 	var body offsets
 	if err := read(r, &body); err != nil {
 		return 0, nil, err
@@ -28,6 +31,9 @@ func (a *api) alterOffsets(r *http.Request) (int, any, error) {
 }
 
 func (a *api) resetOffsets(r *http.Request) (int, any, error) {
+	if err := a.rejectManaged(r); err != nil {
+		return 0, nil, err
+	}
 	err := a.Herder.AlterOffsets(r.Context(), r.PathValue("name"), nil)
 	return http.StatusOK, message("The offsets for this connector have been reset successfully"), err
 }

@@ -135,6 +135,6 @@ func (h *Herder) Restart(r Restart) {
 
 // isSink reports whether c is a sink connector.
 func (h *Herder) isSink(c *Connector) bool {
-	found, err := h.Worker.Connectors.Find(c.Config["connector.class"])
+	found, err := h.Worker.For(c.Config).Connectors.Find(c.Config["connector.class"])
 	return err == nil && strings.EqualFold(string(found.Kind), "sink")
 }

@@ -25,19 +25,9 @@ func (c *Catalog) visible(ctx context.Context, tables []*table) ([]*table, error
 	if administers, err := c.cluster.Access.Administers(ctx); administers || err != nil {
 		return tables, err
 	}
-	topics := topicsOf(tables)
-	if len(topics) == 0 {
-		return nil, nil
-	}
-	allowed, err := service.CallerOf(ctx).MayEach(ctx, kmsg.ACLOperationRead, topics)
+	readable, err := c.readableTopics(ctx, topicsOf(tables))
 	if err != nil {
-		return nil, fmt.Errorf("check the caller's permissions: %w", err)
-	}
-	var readable []string
-	for i, topic := range topics {
-		if allowed[i] {
-			readable = append(readable, topic)
-		}
+		return nil, err
 	}
 	ids, err := c.cluster.TopicIDs(ctx, readable)
 	return slices.DeleteFunc(slices.Clone(tables), func(t *table) bool {
@@ -56,4 +46,21 @@ func (c *Catalog) readable(ctx context.Context, matches func(*table) bool) ([]*t
 		return nil, err
 	}
 	return c.visible(ctx, slices.DeleteFunc(c.state.all(), func(t *table) bool { return t.Dropped || !matches(t) }))
+}
+
+// readableTopics returns the topics whose tables the caller may see.
+func (c *Catalog) readableTopics(ctx context.Context, topics []string) (readable []string, err error) {
+	if administers, err := c.cluster.Access.Administers(ctx); administers || err != nil || len(topics) == 0 {
+		return topics, err
+	}
+	allowed, err := service.CallerOf(ctx).MayEach(ctx, kmsg.ACLOperationRead, topics)
+	if err != nil {
+		return nil, fmt.Errorf("check the caller's permissions: %w", err)
+	}
+	for i, topic := range topics {
+		if allowed[i] {
+			readable = append(readable, topic)
+		}
+	}
+	return readable, nil
 }

@@ -3,7 +3,6 @@ package tables
 import (
 	"net/http"
 
-	"github.com/moldau/moldau/internal/httpclient/connectclient"
 	"github.com/moldau/moldau/internal/service"
 )
 
@@ -40,20 +39,4 @@ func (c *Catalog) administering(h handler) handler {
 		}
 		return h(r)
 	}
-}
-
-func (c *Catalog) describeTables(r *http.Request) (any, error) {
-	if err := c.refresh(r.Context()); err != nil {
-		return nil, err
-	}
-	tables, err := c.visible(r.Context(), c.state.all())
-	out := []connectclient.Table{}
-	for _, t := range tables {
-		out = append(out, connectclient.Table{
-			Name: t.Name, Connector: t.Connector, Topics: append([]string{}, topicsOf([]*table{t})...),
-			Location: c.tableLocation(t.UUID), DataFiles: t.DataFiles, Bytes: t.Bytes,
-			UpdatedMs: t.UpdatedMs, Dropped: t.Dropped,
-		})
-	}
-	return out, err
 }

@@ -56,7 +56,7 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// Cluster is what a Catalog needs from a worker that has reached its cluster. All fields are required.
+// Cluster is what a Catalog needs from a worker that has reached its cluster. All fields except Tasks are required.
 type Cluster struct {
 	ID     string
 	Log    Log
@@ -66,6 +66,7 @@ type Cluster struct {
 	IsDrill  func(ctx context.Context) (bool, error)
 	// IsActive reports whether a connector exists and is not stopped.
 	IsActive func(ctx context.Context, connector string) (bool, error)
+	Tasks    Tasks
 }
 
 // Catalog is a worker's instance of the built-in catalog. It is safe for concurrent use.

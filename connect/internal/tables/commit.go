@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/moldau/moldau/connect/internal/journal"
+	"github.com/moldau/moldau/internal/protocol/topictable"
 )
 
 const (
@@ -47,6 +48,8 @@ func (c *Catalog) writable(ctx context.Context, connector, name string) (*table,
 		return nil, noTable(name)
 	case t.Dropped:
 		return nil, forbidden("table %s is being dropped: to complete that, run 'moldau table drop' again", name)
+	case t.Connector != connector && IsReserved(name) && ownsReserved(connector, name):
+		return nil, forbidden("table %s holds a deleted topic with a similar name: run 'moldau table drop %[1]s'", name)
 	case t.Connector != connector:
 		return nil, forbidden("table %s belongs to another connector: choose another name", name)
 	default:
@@ -54,15 +57,21 @@ func (c *Catalog) writable(ctx context.Context, connector, name string) (*table,
 	}
 }
 
-// IsReserved reports whether a name is in a namespace in which connectors cannot create tables.
+// IsReserved reports whether a name is in a namespace that holds the tables of topics.
 func IsReserved(name string) bool {
 	first, _, _ := strings.Cut(name, ".")
 	return strings.EqualFold(first, "topics") || strings.EqualFold(first, "errors")
 }
 
+// ownsReserved reports whether a reserved name is one of the two tables of a connector's topic.
+func ownsReserved(connector, name string) bool {
+	topic, isManaged := topictable.TopicOf(connector)
+	return isManaged && (name == topictable.Table(topic) || name == topictable.ErrorTable(topic))
+}
+
 // create creates a table for a connector.
 func (c *Catalog) create(ctx context.Context, connector, namespace string, request creation) (loadResult, error) {
-	if IsReserved(namespace) {
+	if IsReserved(namespace) && !ownsReserved(connector, namespace+"."+request.Name) {
 		return loadResult{}, invalid("the namespaces topics and errors are reserved")
 	}
 	m, err := newMetadata(request, c.Clock.Wall())

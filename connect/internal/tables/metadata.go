@@ -16,6 +16,8 @@ const (
 	OrphanAge = 3 * 24 * time.Hour
 	// StagedKey is the entry in a snapshot's summary that has the table's last-updated-ms at the time of staging.
 	StagedKey = "moldau.staged-ms"
+	// RowsKey is the entry in a snapshot's summary that has the number of rows that are not deleted.
+	RowsKey = "moldau.rows"
 
 	// previousFilesMax is the number of earlier metadata files that a table keeps.
 	previousFilesMax = 10
@@ -28,7 +30,8 @@ const (
 	ownPrefix         = "moldau."
 	nameProperty      = ownPrefix + "table"
 	connectorProperty = ownPrefix + "connector"
-	topicPrefix       = ownPrefix + "topic."
+	// TopicPrefix continues with a topic of the table. The value is the digest of that topic's ID.
+	TopicPrefix = ownPrefix + "topic."
 	// positionPrefix starts the sink's properties, which continue with CONNECTOR/BRANCH/TOPIC/PARTITION.
 	positionPrefix = ownPrefix + "position."
 )
@@ -118,7 +121,7 @@ func newMetadata(c creation, nowMs int64) (*metadata, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Properties)) {
 		isLocation := strings.HasPrefix(name, "write.") && strings.HasSuffix(name, "path")
-		if isLocation || strings.HasPrefix(name, ownPrefix) {
+		if isLocation || (strings.HasPrefix(name, ownPrefix) && name != FormatProperty) {
 			return nil, invalid("the built-in catalog does not accept the table property %.200s", name)
 		}
 		m.Properties[name] = c.Properties[name]
@@ -315,9 +318,13 @@ func (m *metadata) removeSnapshots(ids []int64) error {
 	return nil
 }
 
-// setPositions sets the sink's positions, and binds the table to the IDs of their topics.
+// setPositions sets the sink's positions and missing offsets, and binds the table to the IDs of their topics.
 func (m *metadata) setPositions(positions map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(positions)) {
+		if key == MissingTimeProperty || strings.HasPrefix(key, MissingPrefix) {
+			m.Properties[key] = positions[key]
+			continue
+		}
 		parts := strings.Split(key, "/")
 		if !strings.HasPrefix(key, positionPrefix) || len(parts) < 4 {
 			return invalid("the built-in catalog does not accept the table property %.200s", key)
@@ -348,7 +355,7 @@ func (m *metadata) admit(topic string, digest int64) error {
 func (m *metadata) topics() map[string]int64 {
 	topics := map[string]int64{}
 	for name, value := range m.Properties { //det:ok builds a map
-		if topic, ok := strings.CutPrefix(name, topicPrefix); ok {
+		if topic, ok := strings.CutPrefix(name, TopicPrefix); ok {
 			topics[topic], _ = strconv.ParseInt(value, 10, 64) // bind has written it
 		}
 	}
@@ -357,6 +364,6 @@ func (m *metadata) topics() map[string]int64 {
 
 func (m *metadata) bind(topics map[string]int64) {
 	for topic, digest := range topics { //det:ok builds a map
-		m.Properties[topicPrefix+topic] = fmt.Sprint(digest)
+		m.Properties[TopicPrefix+topic] = fmt.Sprint(digest)
 	}
 }

@@ -7,6 +7,8 @@ const (
 	SettingPrefix    = "moldau.tables."
 	WarehouseSetting = SettingPrefix + "warehouse"
 	TopicSetting     = SettingPrefix + "storage.topic"
+	UserSetting      = SettingPrefix + "user"
+	PasswordSetting  = SettingPrefix + "password"
 )
 
 // Settings returns the worker properties that do not concern the object store.
@@ -17,5 +19,9 @@ func Settings() []service.Setting {
 				"s3://BUCKET/PATH. All workers must see the same files. Without it, the catalog is disabled."},
 		{Name: TopicSetting, Default: "_moldau-tables",
 			Doc: "Topic that stores the state of the built-in catalog. Each warehouse needs its own."},
+		{Name: UserSetting,
+			Doc: "User that reads the topics that have moldau.table.enable, with the worker's SASL mechanism. " +
+				"A node creates one for its own worker. Without it, the worker's identity applies."},
+		{Name: PasswordSetting, Doc: "Password of " + UserSetting + "."},
 	}
 }

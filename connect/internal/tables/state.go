@@ -26,8 +26,11 @@ type table struct {
 	// Topics holds the digest of the ID of each topic whose records the table has received.
 	Topics    map[string]int64 `json:"topics"`
 	UpdatedMs int64            `json:"updatedMs"`
+	Rows      int64            `json:"rows"`
 	DataFiles int64            `json:"dataFiles"`
 	Bytes     int64            `json:"bytes"`
+	// MissingOffsets is the number of offsets that were deleted before the table received them.
+	MissingOffsets int64 `json:"missingOffsets,omitempty"`
 	// Dropped means that the table's files are being deleted.
 	Dropped bool `json:"dropped,omitempty"`
 }
@@ -37,8 +40,10 @@ func tableOf(m *metadata, version int64, file string) *table {
 	t := &table{
 		UUID: m.UUID, Name: m.Properties[nameProperty], Connector: m.Properties[connectorProperty],
 		Version: version, File: file, Topics: m.topics(), UpdatedMs: m.LastUpdatedMs,
+		MissingOffsets: m.missingOffsets(),
 	}
 	if head := m.snapshot(m.Refs[mainBranch].SnapshotID); head != nil { // the totals are only displayed
+		t.Rows, _ = strconv.ParseInt(head.Summary[RowsKey], 10, 64)
 		t.DataFiles, _ = strconv.ParseInt(head.Summary["total-data-files"], 10, 64)
 		t.Bytes, _ = strconv.ParseInt(head.Summary["total-files-size"], 10, 64)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/client/declare/resource"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
+	"github.com/moldau/moldau/internal/protocol/topictable"
 	"github.com/moldau/moldau/internal/security/redact"
 )
 
@@ -36,7 +37,10 @@ func (o *observer) readConnectors(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !o.covers(ID{Connector, name}) })
+	names = slices.DeleteFunc(names, func(name string) bool {
+		_, isManaged := topictable.TopicOf(name) // its topic's properties declare it
+		return isManaged || !o.covers(ID{Connector, name})
+	})
 	configs, statuses := make([]map[string]string, len(names)), make([]connectclient.Status, len(names))
 	err = each(len(names), func(i int) (err error) {
 		configs[i], err = o.Connect.ConfigWithSecrets(ctx, names[i])

@@ -13,13 +13,29 @@ type Table struct {
 	Name      string   `json:"name"`
 	Connector string   `json:"connector"`
 	Topics    []string `json:"topics"`
-	Location  string   `json:"location"`
-	// DataFiles and Bytes describe the current snapshot.
+	// Location is empty if the table of a topic does not exist yet.
+	Location string `json:"location"`
+	// Rows, DataFiles and Bytes describe the current snapshot.
+	Rows      int64 `json:"rows"`
 	DataFiles int64 `json:"dataFiles"`
 	Bytes     int64 `json:"bytes"`
 	UpdatedMs int64 `json:"updatedMs"`
 	// Dropped means that the deletion of the table's files has not completed.
 	Dropped bool `json:"dropped"`
+	// MissingOffsets is the number of offsets that were deleted before the table of a topic received them.
+	MissingOffsets int64 `json:"missingOffsets"`
+	// Task is nil unless the table's topic has moldau.table.enable=true.
+	Task *TableTask `json:"task,omitempty"`
+}
+
+// TableTask describes the task that writes the table of a topic.
+type TableTask struct {
+	Connector string `json:"connector"`
+	State     string `json:"state"`
+	// Problems has a line for each problem, or the cause of a failure.
+	Problems string `json:"problems,omitempty"`
+	// Lag is the number of offsets that the table has not received. It is nil if it is unknown.
+	Lag *int64 `json:"lag"`
 }
 
 // Recovery is the result of RecoverTables.

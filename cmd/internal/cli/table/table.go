@@ -41,34 +41,66 @@ func (s *tables) run(f action) func(*cobra.Command, []string) error {
 }
 
 func (s *tables) listCommand() *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the tables, their connectors and their sizes", Args: cobra.NoArgs}
+	c := &cobra.Command{Use: "list", Short: "List the tables with their sizes, lags and problems", Args: cobra.NoArgs}
 	c.RunE = s.run(func(ctx context.Context, worker *connectclient.Client, _ []string) error {
 		all, err := worker.Tables(ctx)
 		return s.app.Print(all, err, func() error {
 			var rows [][]string
 			for _, t := range all {
-				updated := time.UnixMilli(t.UpdatedMs).UTC().Format(time.RFC3339)
-				if t.Dropped {
-					updated = "partly dropped"
-				}
-				rows = append(rows, []string{
-					t.Name, t.Connector, strings.Join(t.Topics, ","),
-					fmt.Sprint(t.DataFiles), clikit.FormatSize(t.Bytes), updated,
-				})
+				rows = append(rows, rowOf(t))
 			}
-			return s.app.Table([]string{"TABLE", "CONNECTOR", "TOPICS", "FILES", "SIZE", "UPDATED"}, rows)
+			err := s.app.Table([]string{"TABLE", "TOPICS", "STATE", "ROWS", "FILES", "SIZE", "LAG", "UPDATED"}, rows)
+			for _, t := range all {
+				for _, problem := range problemsOf(t) {
+					s.app.Printlnf("%s: %s", clikit.Printable(t.Name), clikit.Printable(problem))
+				}
+			}
+			return err
 		})
 	})
 	return c
 }
 
+func rowOf(t connectclient.Table) []string {
+	state, lag, updated := "-", "-", "-"
+	if t.Task != nil {
+		state = t.Task.State
+	}
+	if t.Task != nil && t.Task.Lag != nil {
+		lag = fmt.Sprint(*t.Task.Lag)
+	}
+	if t.Dropped {
+		updated = "partly dropped"
+	} else if t.Location != "" {
+		updated = time.UnixMilli(t.UpdatedMs).UTC().Format(time.RFC3339)
+	}
+	return []string{
+		t.Name, strings.Join(t.Topics, ","), state,
+		fmt.Sprint(t.Rows), fmt.Sprint(t.DataFiles), clikit.FormatSize(t.Bytes), lag, updated,
+	}
+}
+
+func problemsOf(t connectclient.Table) (problems []string) {
+	if t.MissingOffsets > 0 {
+		problems = append(problems, fmt.Sprintf("%d offsets are missing.", t.MissingOffsets))
+	}
+	if t.Task != nil && t.Task.Problems != "" {
+		problems = append(problems, strings.Split(t.Task.Problems, "\n")...)
+	}
+	return problems
+}
+
 func (s *tables) dropCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "drop NAMESPACE.TABLE", Short: "Delete a table and its files", Args: cobra.ExactArgs(1),
-		Long: `Delete a table and its files. Its connector must be stopped or deleted.
+		Use: "drop [NAMESPACE.]TABLE", Short: "Delete a table and its files", Args: cobra.ExactArgs(1),
+		Long: `Delete a table and its files. The default namespace is topics.
 
-The connector keeps its offsets, so a new table would receive only later records.
-To load the topic again, run 'moldau connector offsets NAME --reset'.`,
+The table of a topic is deleted together with its invalid records. If the topic still has
+moldau.table.enable=true, its remaining records are then loaded into a new table.
+
+For any other table, stop or delete its connector first. The connector keeps its offsets, so a
+new table would receive only later records. To load the topic again, run
+'moldau connector offsets NAME --reset'.`,
 	}
 	yes := clikit.YesFlag(c)
 	c.RunE = s.run(func(ctx context.Context, worker *connectclient.Client, args []string) error {

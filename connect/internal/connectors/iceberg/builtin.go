@@ -23,6 +23,8 @@ type Builtin struct {
 	Warehouse *Warehouse
 	// Transport returns the catalog's REST API for a connector.
 	Transport func(connector string) http.RoundTripper
+	// Has reports whether the table with a UUID exists, without a request. Only TopicSink needs it.
+	Has func(uuid string) bool
 }
 
 // Warehouse is the directory of the built-in catalog. It implements tables.Store.

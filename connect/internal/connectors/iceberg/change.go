@@ -184,9 +184,14 @@ func (t *table) encodeChange(ctx context.Context, r *sdk.Record) (row, error) {
 	if err != nil {
 		return row{}, err
 	}
+	return t.encodeParsed(ctx, c, r)
+}
+
+// encodeParsed converts the change of a record to a row.
+func (t *table) encodeParsed(ctx context.Context, c change, r *sdk.Record) (row, error) {
 	out := row{op: c.op, from: r.From, position: tabular.PositionOf(r)}
 	out.ordered = r.Truncate != nil && r.Truncate.Ordered
-	err = t.open(ctx, func() error { return t.createFor(ctx, c, *r) })
+	err := t.open(ctx, func() error { return t.createFor(ctx, c, *r) })
 	if err != nil || c.op == opTruncate {
 		return out, err
 	}

@@ -77,7 +77,7 @@ func (t *table) commit(ctx context.Context) error {
 		return err
 	})
 	if err == nil {
-		t.rows = nil
+		t.rows, t.committedMs = nil, t.Now().UnixMilli()
 		t.requestCompaction()
 	}
 	return err
@@ -134,6 +134,9 @@ func (s *staged) isValid(properties map[string]string) bool {
 
 // missing returns the rows that the table does not hold, and sets the positions of s.
 func (t *table) missing(s *staged) (rows []*row, err error) {
+	if t.isOfTopic {
+		return t.missingOfTopic(s), nil
+	}
 	progress := map[sdk.TopicPartition]*tabular.Progress{}
 	for i := range t.rows {
 		r := &t.rows[i]
@@ -210,6 +213,7 @@ func (t *table) publish(ctx context.Context, s *staged) error {
 			return errOvertaken
 		}
 		next.Summary[tables.StagedKey] = fmt.Sprint(s.sinceMs)
+		s.countRows(parent, next.Summary)
 	}
 	if err := t.putList(ctx, s, parent, next); err != nil {
 		return err
@@ -227,6 +231,7 @@ func (t *table) publish(ctx context.Context, s *staged) error {
 	if !slices.ContainsFunc(result.Metadata.Snapshots, func(s snapshot) bool { return s.ID == next.ID }) {
 		return sdk.Retriable(errors.New("the catalog's response does not contain the new snapshot"))
 	}
+	t.sequence = next.Sequence
 	t.markPublished(s, next)
 	t.maintain(ctx, &result.Metadata)
 	return nil

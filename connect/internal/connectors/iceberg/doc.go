@@ -15,5 +15,7 @@
 // A commit also merges the sink's small manifests. Snapshots expire in a separate request, and the sink
 // deletes their files only after the catalog has confirmed that request.
 //
+// The table of a topic has a topicSink, which derives the columns from the records, and feeds the same sink.
+//
 // A primitive value is a byte slice in Iceberg's single-value serialization throughout this package.
 package iceberg

@@ -17,7 +17,8 @@ type row struct {
 	from      sdk.TopicPartition
 	position  tabular.Position
 	op        operation
-	ordered   bool // see sdk.Truncate.Ordered
+	ordered   bool   // see sdk.Truncate.Ordered
+	checksum  uint32 // of the record, in the table of a topic
 	// key identifies the row in upsert mode. oldKey is its key before an update, if that is known.
 	key, oldKey string
 }

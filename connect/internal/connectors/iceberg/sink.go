@@ -33,6 +33,9 @@ type sink struct {
 	ignored map[string]bool
 	rounded map[string]bool
 	puts    int // the number of calls of Put
+	// A topicSink replaces addRecord, and sets beforeCommit.
+	addRecord    func(ctx context.Context, r *sdk.Record) error
+	beforeCommit func(ctx context.Context) error
 
 	bytes int64     // the size of the buffered rows
 	since time.Time // when the oldest buffered row arrived
@@ -50,7 +53,7 @@ type sink struct {
 func (b *Builtin) openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	c := t.Config
 	s := &sink{Task: t, tables: map[tableName]*table{}, ignored: map[string]bool{}, rounded: map[string]bool{}, next: map[sdk.TopicPartition]int64{}, safe: map[sdk.TopicPartition]int64{}}
-	s.published = map[sdk.TopicPartition]string{}
+	s.published, s.addRecord = map[sdk.TopicPartition]string{}, s.add
 	s.encoder.rules = rules{
 		evolve: c.Bool("iceberg.tables.evolve-schema-enabled"), ignoreCase: c.Bool("iceberg.tables.schema-case-insensitive"),
 		forceOptional: c.Bool("iceberg.tables.schema-force-optional"), defaultForNull: c.Bool("iceberg.tables.replace-null-with-default"),
@@ -100,7 +103,7 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 			}
 		}
 		r := &records[i]
-		err := s.add(ctx, r)
+		err := s.addRecord(ctx, r)
 		if reason, ok := errors.AsType[tabular.Skip](err); ok {
 			s.Skip(*r, string(reason))
 		} else if tabular.IsInvalid(err) {
@@ -137,17 +140,21 @@ func (s *sink) add(ctx context.Context, r *sdk.Record) error {
 	if len(rows) == 0 {
 		return tabular.Skip(errNothingToDelete.Error())
 	}
+	for i, t := range targets {
+		s.buffer(t, rows[i])
+	}
+	return nil
+}
+
+func (s *sink) buffer(t *table, r row) {
 	if s.bytes == 0 {
 		s.since = s.Now()
 	}
-	if _, known := s.safe[r.From]; !known {
-		s.safe[r.From] = r.Offset
+	if _, known := s.safe[r.from]; !known {
+		s.safe[r.from] = r.position.Next - 1
 	}
-	for i, t := range targets {
-		t.rows = append(t.rows, rows[i])
-		s.bytes += int64(len(rows[i].cells) + len(rows[i].partition) + len(rows[i].key) + len(rows[i].oldKey) + rowOverheadBytes)
-	}
-	return nil
+	t.rows = append(t.rows, r)
+	s.bytes += int64(len(r.cells) + len(r.partition) + len(r.key) + len(r.oldKey) + rowOverheadBytes)
 }
 
 // commitIfDue commits if the interval has passed, and then continues the compaction.
@@ -173,6 +180,11 @@ func (s *sink) commitInterval() time.Duration {
 
 // commit commits the buffered rows of all tables.
 func (s *sink) commit(ctx context.Context) error {
+	if s.beforeCommit != nil {
+		if err := s.beforeCommit(ctx); err != nil {
+			return err
+		}
+	}
 	if s.bytes > 0 { // a newer position would prevent a replay into a restored table
 		err := s.VerifyWrites(ctx, true)
 		if err != nil {

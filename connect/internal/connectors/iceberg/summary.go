@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+
+	"github.com/moldau/moldau/connect/internal/tables"
 )
 
 // Other writers rely on the operation of a snapshot to find the snapshots that conflict with theirs.
@@ -60,4 +62,21 @@ func (s *staged) summary(parent *snapshot) map[string]string {
 		}
 	}
 	return summary
+}
+
+// countRows adds the number of rows that are not deleted to a summary. Iceberg's totals do not give that number,
+// because delete files outlive their rows. In the built-in catalog, each new position delete removes one row.
+func (s *staged) countRows(parent *snapshot, summary map[string]string) {
+	number := func(text string) int64 {
+		n, _ := strconv.ParseInt(text, 10, 64) // an absent count is 0
+		return n
+	}
+	var rows int64
+	if parent != nil && s.truncation == nil {
+		rows = number(parent.Summary[tables.RowsKey])
+	}
+	if s.changes > 0 { // compaction changes no row
+		rows += number(summary["added-records"]) - number(summary["added-position-deletes"])
+	}
+	summary[tables.RowsKey] = fmt.Sprint(rows)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -28,6 +29,12 @@ type table struct {
 	rows     []row      // not committed yet, in the order of arrival
 	files    fileCache
 	upkeep   upkeep
+
+	// isOfTopic means that the task's position depends on the table, so the table must never lose a commit.
+	isOfTopic   bool
+	properties  map[string]string // further properties of a new table
+	sequence    int64             // the highest sequence number that the task has seen
+	committedMs int64             // when the task last committed rows
 }
 
 // setting returns a property of this table, or the default for all tables.
@@ -50,6 +57,9 @@ func (n tableName) describe(c *sdk.Config, m *metadata) (*layout, keyColumns, er
 // load reads the table's current metadata.
 func (t *table) load(ctx context.Context) error {
 	current, err := t.catalog.load(ctx, t.name)
+	if t.isOfTopic && t.loaded != nil && (errors.Is(err, errNoTable) || t.isReplacedBy(current)) {
+		return errReplaced
+	}
 	if len(t.rows) > 0 && (errors.Is(err, errNoTable) || err == nil && current.Metadata.UUID != t.loaded.Metadata.UUID) {
 		return errors.New("the table was dropped, so the task must read its uncommitted records again")
 	}
@@ -68,8 +78,14 @@ func (t *table) load(ctx context.Context) error {
 		t.layout, t.keys = l, keys
 		t.files.manifests = nil // the types of partition values may have changed
 	}
-	t.loaded, t.loadedIn = current, t.puts
+	t.loaded, t.loadedIn, t.sequence = current, t.puts, m.LastSequence
 	return nil
+}
+
+// isReplacedBy reports whether current is another table, or an older version. It may be nil.
+func (t *table) isReplacedBy(current *loaded) bool {
+	return current != nil &&
+		(current.Metadata.UUID != t.loaded.Metadata.UUID || current.Metadata.LastSequence < t.sequence)
 }
 
 // encode converts a record to a row. It creates the table or changes its schema, if that is enabled.
@@ -152,6 +168,7 @@ func (t *table) create(ctx context.Context, r *sdk.Record, identifiers []string)
 		return tabular.Invalid("cannot create the table: %w", err)
 	}
 	properties := withPrefix(t.Config.Map(), createPrefix)
+	maps.Copy(properties, t.properties)
 	if key := "write.metadata.delete-after-commit.enabled"; t.Config.Bool(expireKey) { // the catalog writes those files
 		properties[key] = cmp.Or(properties[key], "true")
 	}
