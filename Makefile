@@ -42,7 +42,12 @@ run: build ## build and start one node with the main services (DATA=data, ARGS="
 	@data="$(or $(DATA),data)"; \
 	[[ -z $$(ls "$$data" 2>/dev/null) || -e $$data/meta.properties || -e $$data/moldau.lock ]] || { \
 		echo "$$data is not empty and is not a Moldau data directory; choose another one, for example: make run DATA=node-data" >&2; exit 1; }; \
-	exec bin/moldau start --data "$$data" --hints --with all $(ARGS)
+	tables="$$data/moldau.tables"; [[ $$data == /* ]] || tables="$$PWD/$$tables"; \
+	connect="bin/connect-$$(cksum <<<"$$tables" | cut -d' ' -f1).properties"; \
+	[[ $$tables != *[\\?#%]* && -z "$(findstring --data,$(ARGS))" ]] || tables=; echo "moldau.tables.warehouse=$$tables" >"$$connect"; \
+	[[ -z $$tables ]] || printf '%s\n' "To query the topic first as an Iceberg table, set moldau.table.enable=true on it, and run this in DuckDB:" \
+		"  ATTACH '' AS m (TYPE iceberg, ENDPOINT 'http://127.0.0.1:8083/iceberg', AUTHORIZATION_TYPE 'none'); FROM m.topics.first;"; \
+	exec bin/moldau start --data "$$data" --hints --with "connect=$$connect,all" $(ARGS)
 
 demo: build ## build and start a temporary node with sample data and the console
 	@exec bin/moldau demo $(ARGS)

@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/topictable"
 	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
@@ -20,6 +21,7 @@ type topicFeatures struct {
 	Tenant      string   `json:"tenant,omitempty"`
 	LeaderRacks []string `json:"leaderRacks,omitempty"`
 	StorePath   bool     `json:"storePath,omitempty"`
+	Table       bool     `json:"table,omitempty"`
 	Error       string   `json:"error,omitempty"` // the reason why the other fields are incomplete
 }
 
@@ -34,6 +36,7 @@ func featuresOfTopic(r *request) (any, error) {
 	configs, configErr := r.configValues(admin.TopicResource(t.Name))
 	f := topicFeatures{Tiered: configs["remote.storage.enable"] == "true", LeaderRacks: zones.ParseRacks(configs[zones.LeaderRacksProperty])}
 	f.StorePath = zones.IsStore(configs[zones.PathProperty])
+	f.Table = topictable.IsTrue(configs[topictable.EnableProperty])
 	var flowErr, tenantErr error
 	switch state := mirrorapi.State(configs[mirrorapi.StateConfig]); {
 	case mirrorapi.Restoring(state, configs[mirrorapi.SourceConfig]):

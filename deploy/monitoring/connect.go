@@ -60,6 +60,16 @@ func connectAlerts() []alert {
 			"PostgreSQL keeps the write-ahead log until the connector confirms it. The database stops when its disk is full.",
 			"Restore the connector, or drop the slot if the connector is no longer needed. A paused or stopped connector does not report this metric, so also set max_slot_wal_keep_size.",
 			`moldau_connect_retained_wal_bytes{` + task + `}`, connector},
+		{"MoldauTableNearRetention", `max by (cluster, connector) (moldau_connect_table_near_retention) > 0`,
+			"5m", "warning", "Retention may delete records before {{ $labels.connector }} has copied them",
+			"The table of a topic lacks records that have used half of their retention.",
+			"Raise the topic's retention until the table has caught up. `moldau table list` shows its state.",
+			`moldau_connect_table_near_retention{connector="c",topic="t"}`, connector},
+		{"MoldauTablesUnmanaged", `max by (cluster) (moldau_connect_table_manager_failures) > 0`,
+			"5m", "warning", "Connect cannot start or stop the tables of topics",
+			"The leader cannot read the topics' properties, or cannot change the connectors.",
+			"Search the log of the leading worker for `cannot manage the tables of topics`.",
+			`moldau_connect_table_manager_failures{instance="a"}`, ""},
 	}
 }
 
@@ -69,6 +79,7 @@ func connectDashboard() dashboard {
 	rates := func(metric string) []query {
 		return []query{{`sum by (connector) (` + perSecond(metric) + `)`, byConnector}}
 	}
+	byTable := func(metric string) []query { return []query{{`max by (table) (` + metric + `)`, "{{table}}"}} }
 	return dashboard{"moldau-connect", "Moldau / Connect", "Task states, throughput, lag and errors of connectors.", []row{
 		{"Health", []panel{
 			{title: "Running tasks", unit: "short", stat: true, queries: []query{{`sum(moldau_connect_task_status{status="running"})`, ""}}},
@@ -83,6 +94,12 @@ func connectDashboard() dashboard {
 			{title: "Sink lag (messages)", description: "Offsets that the sink has not committed.", unit: "short", queries: []query{{`sum by (connector) (moldau_connect_sink_lag_records)`, byConnector}}},
 			{title: "Source lag (time)", description: "Reported by change data capture.", unit: "s", queries: []query{{`max by (connector) (moldau_connect_source_lag_seconds)`, byConnector}}},
 			{title: "Retained WAL", description: "Write-ahead log that PostgreSQL keeps for the replication slot.", unit: "bytes", queries: []query{{`max by (connector) (moldau_connect_retained_wal_bytes)`, byConnector}}},
+		}},
+		{"Iceberg tables", []panel{
+			{title: "Rows", unit: "short", queries: byTable("moldau_connect_table_rows")},
+			{title: "Size", unit: "bytes", queries: byTable("moldau_connect_table_bytes")},
+			{title: "Data files", unit: "short", queries: byTable("moldau_connect_table_data_files")},
+			{title: "Missing offsets", unit: "short", queries: byTable("moldau_connect_table_missing_offsets")},
 		}},
 		{"Errors", []panel{
 			{title: "Skipped records", unit: "cps", queries: []query{{`sum by (connector, reason) (rate(moldau_connect_skipped_records_total[$__rate_interval]))`, "{{connector}} {{reason}}"}}},

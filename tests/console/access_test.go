@@ -62,7 +62,7 @@ func TestUsersAndPermissions(t *testing.T) {
 	b.see("You may not create a topic with this name.")
 	b.visit("topics", "orders")
 	b.see("No messages.")
-	b.offers(".tabs a:not(:has(.tag))", "Messages", "Producers", "Validation", "Data flow")
+	b.offers(".tabs a:not(:has(.tag))", "Messages", "Producers", "Validation", "Table", "Data flow")
 	b.until("no change",
 		`!/Produce message|Topic actions|Import|Delete|Add partitions|Change/.test(document.body.innerText)`)
 	b.visit("topics", "invoices")

@@ -41,6 +41,7 @@ func TestDemo(t *testing.T) {
 		{commands[0], `"product":`},
 		{commands[1], `prague +[1-9]\d+ `},
 		{commands[2], `revenue-to-sqlite.*RUNNING`},
+		{strings.Replace(commands[2], "connector list", "table list", 1), `topics.orders +orders +RUNNING +[1-9]`},
 		{commands[3], `shipments +\d +[1-9]`},
 		{commands[3] + " --format json", `"waitingMax": 1000`}, // only an ordered group reports it
 		{strings.Replace(commands[3], "packers", "connect-revenue-to-sqlite", 1), `revenue +\d +[1-9]`},

@@ -51,8 +51,8 @@ func makeRun(t *testing.T) *running {
 	}
 	data := filepath.Join(t.TempDir(), "data")
 	var log bytes.Buffer
-	cmd := exec.Command(peer.Program(t, "make"), "run", "ARGS=--data "+data+
-		" --listen 127.0.0.1:0 --controller-listen 127.0.0.1:0 --http 127.0.0.1:0 --set group.initial.rebalance.delay.ms=0")
+	cmd := exec.Command(peer.Program(t, "make"), "run", "DATA="+data, "ARGS=--listen 127.0.0.1:0 "+
+		"--controller-listen 127.0.0.1:0 --http 127.0.0.1:0 --set group.initial.rebalance.delay.ms=0")
 	cmd.Dir, cmd.Stderr = root, &log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a shell also gives each job its own process group
 	out, err := cmd.StdoutPipe()

@@ -506,6 +506,22 @@ groups:
         annotations:
           summary: "The replication slot of {{ $labels.connector }} retains more than 10 GiB of WAL"
           description: "PostgreSQL keeps the write-ahead log until the connector confirms it. The database stops when its disk is full. Restore the connector, or drop the slot if the connector is no longer needed. A paused or stopped connector does not report this metric, so also set max_slot_wal_keep_size."
+      - alert: MoldauTableNearRetention
+        expr: max by (cluster, connector) (moldau_connect_table_near_retention) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Retention may delete records before {{ $labels.connector }} has copied them"
+          description: "The table of a topic lacks records that have used half of their retention. Raise the topic's retention until the table has caught up. `moldau table list` shows its state."
+      - alert: MoldauTablesUnmanaged
+        expr: max by (cluster) (moldau_connect_table_manager_failures) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Connect cannot start or stop the tables of topics"
+          description: "The leader cannot read the topics' properties, or cannot change the connectors. Search the log of the leading worker for `cannot manage the tables of topics`."
       - alert: MoldauSQLQueryFailed
         expr: max by (cluster, query) (moldau_sql_query_failed) > 0
         for: 2m

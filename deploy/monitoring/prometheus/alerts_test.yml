@@ -1075,6 +1075,39 @@ tests:
               description: "PostgreSQL keeps the write-ahead log until the connector confirms it. The database stops when its disk is full. Restore the connector, or drop the slot if the connector is no longer needed. A paused or stopped connector does not report this metric, so also set max_slot_wal_keep_size."
   - interval: 30s
     input_series:
+      - series: "moldau_connect_table_near_retention{cluster=\"x\",connector=\"c\",topic=\"t\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauTableNearRetention
+      - eval_time: 20m
+        alertname: MoldauTableNearRetention
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: "x"
+              connector: "c"
+            exp_annotations:
+              summary: "Retention may delete records before c has copied them"
+              description: "The table of a topic lacks records that have used half of their retention. Raise the topic's retention until the table has caught up. `moldau table list` shows its state."
+  - interval: 30s
+    input_series:
+      - series: "moldau_connect_table_manager_failures{cluster=\"x\",instance=\"a\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauTablesUnmanaged
+      - eval_time: 20m
+        alertname: MoldauTablesUnmanaged
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: "x"
+            exp_annotations:
+              summary: "Connect cannot start or stop the tables of topics"
+              description: "The leader cannot read the topics' properties, or cannot change the connectors. Search the log of the leading worker for `cannot manage the tables of topics`."
+  - interval: 30s
+    input_series:
       - series: "moldau_sql_query_failed{cluster=\"x\",query=\"q\"}"
         values: "9999x60"
     alert_rule_test:

@@ -36,6 +36,8 @@ type Facts struct {
 	Connectors map[string]connectclient.Entry
 	// UnmatchedMasks lists the console's masks that match nothing in a sample of records.
 	UnmatchedMasks []string
+	// UnwrittenTables lists the topics that are enabled as tables, if no worker has a warehouse.
+	UnwrittenTables []string
 	// Upgrade is gathered only by moldau doctor.
 	Upgrade Upgrade
 	Gaps    []Gap

@@ -52,7 +52,7 @@ func withoutLaterProperties(text string) string {
 	isLater := func(line string) bool {
 		name, _, _ := strings.Cut(line, "=")
 		return name == "moldau.audit.topic" || strings.HasPrefix(name, "moldau.connector.") ||
-			strings.HasPrefix(name, "# Connectors reach")
+			strings.HasPrefix(name, "# Connectors reach") || strings.HasPrefix(name, "# Iceberg tables")
 	}
 	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(text)), isLater), "")
 }

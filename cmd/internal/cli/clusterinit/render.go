@@ -352,6 +352,7 @@ func (r renderer) serviceProperties(h host, service string) string {
 		}
 		t.line("moldau.connector.paths=%s/connect/", state)
 		t.line("moldau.connector.variables=")
+		t.line("# Iceberg tables need 'moldau cluster init --set connect:moldau.tables.warehouse=s3://BUCKET/PATH'.")
 	case "console":
 		t.line("moldau.console.name=%s", r.Name)
 	}

@@ -28,8 +28,8 @@ func Command(a *clikit.App, services []service.Definition) *cobra.Command {
 		Long: `Start a temporary node with Schema Registry, Connect, SQL, the REST Proxy and the console.
 The demo generates orders with an Avro schema. SQL queries derive the revenue and the shipments,
 a sink connector copies the revenue to SQLite, and a share group processes the shipments.
-The demo also has a validated topic, a mirror, backups, a tenant and example users with ACLs.
-It requires no sign-in.
+The demo also has an Iceberg table, a validated topic, a mirror, backups, a tenant and example
+users with ACLs. It requires no sign-in.
 
 The demo listens only on 127.0.0.1. It uses the default ports if all of them are available,
 and free ports otherwise. Topics keep their records for one hour. Ctrl-C stops the demo and
@@ -142,6 +142,8 @@ Or try these commands in another terminal:
   %[2]s group describe packers -b %[3]s
   curl %[8]s/topics
   psql postgres://demo@%[9]s/moldau -c 'SELECT * FROM taxes'
+  duckdb -c "ATTACH '' AS m (TYPE iceberg, ENDPOINT '%[6]s/iceberg', AUTHORIZATION_TYPE 'none');
+    SELECT product, count(*) FROM m.topics.orders GROUP BY product"
 
 Press Ctrl-C to stop the demo and delete its data in %[7]s.
 `, at.Console, clikit.ShellQuote(os.Args[0]), at.Brokers, at.Registry, at.SQL, at.Connect, at.Directory, at.REST,

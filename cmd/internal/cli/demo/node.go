@@ -55,7 +55,7 @@ func retention() []config.Property {
 
 // newNode returns a node that keeps all its files in dir, and that mirrors the cluster at the address warehouse.
 func newNode(dir, warehouse string, services []service.Definition, defaultPorts bool, log io.Writer) (*node.Process, *readiness, error) {
-	if strings.ContainsAny(dir, ",\\?\n") { // lists, properties files and JDBC URLs interpret these characters
+	if strings.ContainsAny(dir, ",\\?#%\n") { // lists, properties files and URLs interpret these characters
 		return nil, nil, fmt.Errorf("the demo cannot use the directory %q: set TMPDIR to a path without special characters", dir)
 	}
 	selected, err := configureServices(dir, warehouse, defaultPorts)
@@ -96,7 +96,7 @@ func configureServices(dir, warehouse string, defaultPorts bool) (selected []str
 		"registry": nil,
 		"rest":     nil,
 		"mirror":   {"name=from-warehouse", "source.bootstrap.servers=" + warehouse, "schemas.topic=", "sync.acls=false"},
-		"connect":  {"offset.flush.interval.ms=1000"},
+		"connect":  {"offset.flush.interval.ms=1000", "moldau.tables.warehouse=" + filepath.Join(dir, "tables")},
 		"console":  {"moldau.console.name=demo", "moldau.console.refresh.ms=2000"},
 		"sql":      {"ksql.streams.state.dir=" + filepath.Join(dir, "sql"), "ksql.streams.commit.interval.ms=500"},
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/httpclient/sqlclient"
+	"github.com/moldau/moldau/internal/protocol/topictable"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/sql/shell"
@@ -126,7 +127,9 @@ func runSteps(ctx context.Context, steps []step) error {
 }
 
 func (s *shop) createTopic(ctx context.Context) error {
-	_, err := admin.NewClient(s.producer, requestTimeout).CreateTopics(ctx, admin.TopicSpec{Partitions: 3, ReplicationFactor: 1}, ordersTopic)
+	spec := admin.TopicSpec{Partitions: 3, ReplicationFactor: 1}
+	spec.Configs = map[string]string{topictable.EnableProperty: "true", topictable.CommitProperty: "15000"}
+	_, err := admin.NewClient(s.producer, requestTimeout).CreateTopics(ctx, spec, ordersTopic)
 	return err
 }
 

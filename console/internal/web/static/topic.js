@@ -16,6 +16,7 @@ import { produce } from './produce.js';
 import { messages } from './records.js';
 import { tabs } from './summary.js';
 import { deleteTopic, topicFlow } from './topic-flow.js';
+import { topicTables } from './topic-table.js';
 import { validation } from './validation.js';
 
 /** @param {string} text */
@@ -54,6 +55,7 @@ export function show(c) {
     groups: [['Consumer groups ', counts.groups], () => consumers(c, path)],
     producers: ['Producers', () => producers(c, path), 'topic:read'],
     validation: ['Validation', () => validation(c, path), 'topic:read'],
+    table: ['Table', () => topicTables(c, name), 'topic:read'],
     flow: ['Data flow', () => topicFlow(c, name)],
     settings: ['Configuration', () => configTable(c, path + '/settings', 'topic'), 'topic:describe_configs'],
     acls: ['ACLs', () => resourceAcls(c, path + '/acls', { resource: 'topic', name }), 'cluster:describe'],
@@ -74,6 +76,7 @@ function featureTags(c, f) {
     f.tiered && mark('tiered', 'topics', c.parts[0], 'partitions'),
     f.leaderRacks && mark(`leaders in ${f.leaderRacks.join(', ')}`, 'topics', c.parts[0], 'settings'),
     f.storePath && mark('replicated through the store', 'topics', c.parts[0], 'settings'),
+    f.table && mark('Iceberg table', 'topics', c.parts[0], 'table'),
     f.mirror && mark(`read-only mirror: ${f.mirror}`, 'mirrors'),
     f.flow && mark(`mirrored by ${f.flow}`, 'mirrors'),
     f.restoring && mark('being restored', 'backups'),

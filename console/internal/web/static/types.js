@@ -126,7 +126,10 @@
  * @property {Point[] | null} written
  */
 
-/** @typedef {{tiered?: boolean, mirror?: string, restoring?: boolean, flow?: string, tenant?: string, leaderRacks?: string[], storePath?: boolean, error?: string}} TopicFeatures */
+/**
+ * @typedef {{tiered?: boolean, mirror?: string, restoring?: boolean, flow?: string, tenant?: string,
+ *   leaderRacks?: string[], storePath?: boolean, table?: boolean, error?: string}} TopicFeatures
+ */
 /** @typedef {{writers: {id: number, epoch: number, partitions: number, last: number, open: boolean}[], total: number}} Producers */
 /** @typedef {{active: boolean, pending: number, throttle: number, slowed?: string, error?: string}} ReassignmentRun */
 /** @typedef {{moves: {partition: number, copied: number, bytes: number}[], of: number, run?: ReassignmentRun}} Reassignments */

@@ -94,6 +94,9 @@ func (g *gatherer) run(ctx context.Context) {
 	if g.Configs {
 		g.step(ctx, "the records of masked topics", g.masks)
 	}
+	if g.Configs && !g.facts.MayHaveCatalog() {
+		g.step(ctx, "the tables of topics", g.unwrittenTables)
+	}
 	// The broker forwards these requests. One that hangs delays all later requests on its connection.
 	g.facts.NoController = g.NoController
 	if !g.NoController {
