@@ -87,6 +87,8 @@ func decimalOf(value any) (d logical.Decimal, ok bool) {
 		text = strconv.FormatFloat(v, 'e', -1, 64)
 	case string:
 		text = v
+	default: // spares each timestamp the cost of a parse error
+		return d, false
 	}
 	if len(text) > numberTextMax {
 		return d, false
