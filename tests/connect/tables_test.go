@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/icebergjvm"
 	"github.com/moldau/moldau/internal/testkit/icebergpy"
@@ -133,4 +135,62 @@ for row in table.scan().to_arrow().to_pylist():
 	s.run("moldau table drop pg_public_orders")
 	s.awaitRows("pg.public.orders", 20)
 	expect("topics.pg_public_orders", "id region cents note", "TABLE orders")
+}
+
+// TestTopicTableSurvivesKills kills the worker while an append table in MinIO receives valid and invalid records and
+// new columns. Each offset must then be in exactly one of the two tables.
+func TestTopicTableSurvivesKills(t *testing.T) {
+	peer.Heavy(t)
+	python, minio := icebergpy.Find(t), sdktest.MinIO(t)
+	if err := os.Mkdir(filepath.Join(minio.Dir, "lake"), 0o700); err != nil { // creates the bucket
+		t.Fatal(err)
+	}
+	settings := []string{fmt.Sprint("moldau.tables.s3.endpoint=http://127.0.0.1:", minio.Port)}
+	for setting := range strings.FieldsSeq("warehouse=s3://lake/w s3.path-style-access=true s3.access-key-id=test " +
+		"s3.secret-access-key=secret-word client.region=us-east-1") {
+		settings = append(settings, "moldau.tables."+setting)
+	}
+	s := newTableSite(t, node.Options{}, settings...)
+	s.create("events", "-p 3")
+	s.register("events-value", idField)
+	const kills, partitions = 20, 3
+	var valid, invalid int
+	produce := func(column int) {
+		var records []*kgo.Record
+		for i := range 99 {
+			value := strings.ReplaceAll(envelope(i), `"id"`, fmt.Sprintf(`"c%d"`, column))
+			if i%10 == 0 {
+				value, invalid = "no schema", invalid+1
+			} else {
+				valid++
+			}
+			record := &kgo.Record{Topic: "events", Partition: int32(i % partitions), Value: []byte(value)}
+			records = append(records, record)
+		}
+		s.must(s.client.ProduceSync(t.Context(), records...).FirstErr())
+	}
+	for kill := range kills {
+		before := s.run("moldau table list | awk '/^topics/ { print $4 }'")
+		wait.True(t, waitTimeout, "a commit", func() bool {
+			produce(kill)
+			return s.run("moldau table list | awk '/^topics/ { print $4 }'") != before
+		})
+		for range kill {
+			produce(kill)
+		}
+		s.must(s.worker.Process.Kill())
+		s.worker = node.StartService(t, "connect", s.brokers, s.settings...)
+	}
+	s.awaitRows("events", valid, fmt.Sprintf(`errors.events +events +- +%d `, invalid))
+	got := python.Run(`import sys, pyiceberg.catalog
+keys = {"s3.access-key-id": "test", "s3.secret-access-key": "secret-word"}
+catalog = pyiceberg.catalog.load_catalog("m", uri=sys.argv[1], **keys)
+names = "topics.events", "errors.events"
+tables = [catalog.load_table(name).scan().to_arrow()["_kafka"].to_pylist() for name in names]
+print(*map(len, tables), len({(r["partition"], r["offset"]) for rows in tables for r in rows}))`,
+		s.worker.URL+"/iceberg")
+	if want := fmt.Sprint(valid, invalid, valid+invalid); got != want {
+		t.Errorf("the valid, the invalid and the distinct records are %s, want %s", got, want)
+	}
+	t.Logf("after %d kills, the valid, the invalid and the distinct records are %s", kills, got)
 }

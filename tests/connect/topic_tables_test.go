@@ -19,11 +19,12 @@ const idField, noteField = `{"name":"id","type":"int"}`, `{"name":"note","type":
 // TestTopicTables covers the formats and the failures of docs/reference/topic-tables.md.
 func TestTopicTables(t *testing.T) {
 	t.Parallel()
-	site := newTableSite(t, node.Options{})
+	site := newTableSite(t, node.Options{Flags: node.SetFlags("log.cleaner.backoff.ms=100")})
 	for name, test := range map[string]func(*tableSite){
 		"schemas": (*tableSite).followSchemas, "binary": (*tableSite).keepBytes, "upserts": (*tableSite).upsert,
 		"retention": (*tableSite).loseToRetention, "recreation": (*tableSite).recreate,
 		"offsets": (*tableSite).ignoreOffsets, "connectors": (*tableSite).protectConnector,
+		"formats": (*tableSite).readOtherFormats, "tombstones": (*tableSite).missTombstone,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -48,6 +49,38 @@ func (s *tableSite) followSchemas() {
 	s.deleteBefore("shop.orders", 1)
 	s.run("moldau table drop topics.shop_orders")
 	s.awaitRows("shop.orders", 3, `errors.shop_orders +shop.orders +- +1 `)
+}
+
+func (s *tableSite) readOtherFormats() {
+	for topic, schema := range map[string]string{
+		"proto": `syntax = "proto3"; message R { int64 id = 1; string note = 2; }`,
+		"json":  `{"type":"object","properties":{"id":{"type":"integer"},"note":{"type":"string"}}}`,
+	} {
+		s.create(topic, "")
+		s.run(fmt.Sprintf(`echo '%s' >s.%s; moldau schema register %[2]s-value s.%[2]s
+			echo '{"id":1,"note":"n"}' | moldau produce %[2]s --schema`, schema, topic))
+		s.awaitRows(topic, 1)
+		s.expectColumns(topic, "id note _key _kafka")
+	}
+}
+
+// missTombstone pauses an upsert table until compaction has removed a tombstone.
+func (s *tableSite) missTombstone() {
+	s.create("stock", "-c cleanup.policy=compact -c delete.retention.ms=1 -c segment.ms=100 "+
+		"-c min.cleanable.dirty.ratio=0")
+	s.produce("stock", "deleted=1")
+	s.awaitRows("stock", 1)
+	s.pause("stock")
+	s.produce("stock", "deleted")
+	wait.For(s.t, waitTimeout, func() error {
+		s.produce("stock", "other=1")
+		keys := s.run("moldau consume stock -e --format json")
+		return wait.Expect(strings.Contains(keys, "other") && !strings.Contains(keys, "deleted"), "%s", keys)
+	})
+	s.run("moldau connector resume moldau-table-stock")
+	s.await("moldau table list", "topics.stock may retain deleted rows: .*moldau table drop topics.stock")
+	s.run("moldau topic alter stock -c delete.retention.ms=86400000; moldau table drop stock")
+	s.awaitRows("stock", 1)
 }
 
 func (s *tableSite) keepBytes() {
