@@ -85,9 +85,11 @@ func TestShareStateSurvivesRestart(t *testing.T) {
 	if got := acquiredIn(m.roundTrip(m.fetchRequest())); got != "1-1#1 4-4#1" && got != "1-1#2 4-4#2" { // the closed connection may have counted
 		t.Errorf("acquired %q: the accepted, the rejected and the released record must not be delivered", got)
 	}
-	if start, lag := m.progress(); start != 1 || lag != 3 {
-		t.Errorf("start offset %d and lag %d, want 1 and 3", start, lag)
-	}
+	// The rejected record counts as lag until its dead letter is written, which the stop may have interrupted.
+	m.eventually("start offset 1 and lag 3", func() bool {
+		start, lag := m.progress()
+		return start == 1 && lag == 3
+	})
 }
 
 // With share.auto.offset.reset=latest, a restart before the first acknowledgement skips nothing. The
