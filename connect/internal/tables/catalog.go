@@ -118,7 +118,8 @@ func (c *Catalog) write(ctx context.Context, decide func() ([]journal.Entry, err
 		if err = log.Write(ctx, entries...); err == nil {
 			err = log.CatchUp(ctx)
 		}
-		if c.isCurrent = err == nil; !errors.Is(err, journal.ErrFenced) {
+		c.isCurrent = err == nil
+		if !errors.Is(err, journal.ErrFenced) {
 			return err
 		}
 	}

@@ -63,7 +63,8 @@ func (s *store) Remove(_ context.Context, locations []string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, location := range locations {
-		if s.removalsLeft--; s.removalsLeft < 0 {
+		s.removalsLeft--
+		if s.removalsLeft < 0 {
 			return errors.New("the store is down")
 		}
 		delete(s.files, location)
@@ -223,7 +224,8 @@ func TestRejectedRequests(t *testing.T) {
 	w.expect(w.asUser("DELETE", "/iceberg/v1/namespaces/db/tables/t"), "403 .*read-only")
 	c.DeniesClaims = true
 	w.expect(start(t, c, s).commit(3), "403 .*transactional ID")
-	if c.DeniesClaims = false; !maps.Equal(s.files, before) {
+	c.DeniesClaims = false
+	if !maps.Equal(s.files, before) {
 		t.Errorf("the warehouse has changed to %v", s.in(""))
 	}
 	c.Ahead.Store(int64(tables.OrphanAge + time.Hour))

@@ -88,7 +88,8 @@ func (s *topicSink) Decode(ctx context.Context, raw *kgo.Record, r *sdk.Record) 
 		if err != nil {
 			return err
 		}
-		if s.format = formatBinary; hasSchemas {
+		s.format = formatBinary
+		if hasSchemas {
 			s.format = formatSchema
 		}
 		s.rows.properties = map[string]string{tables.FormatProperty: s.format}

@@ -78,7 +78,8 @@ func (l *log) Claim(context.Context, string) error {
 	c := l.cluster
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if l.claimed = !c.DeniesClaims; l.claimed {
+	l.claimed = !c.DeniesClaims
+	if l.claimed {
 		c.writer = l
 	}
 	return nil
@@ -96,7 +97,8 @@ func (l *log) Write(ctx context.Context, entries ...journal.Entry) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if c.Records = append(c.Records, entries...); c.AfterWrite != nil {
+	c.Records = append(c.Records, entries...)
+	if c.AfterWrite != nil {
 		return c.AfterWrite()
 	}
 	return nil
