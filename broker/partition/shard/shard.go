@@ -179,6 +179,10 @@ func (s *Shard) execute(h *Handle) {
 	for _, e := range r.Events {
 		s.events.Emit(e)
 	}
+	// A client that has its ack may fetch at once, and that fetch must not skip the partition as idle.
+	if r.Advanced && len(r.Acks) > 0 && !h.closed {
+		h.grown()
+	}
 	// An ack may finish a request but does not step a state machine. The acks are the last part of
 	// r that is read.
 	for _, a := range r.Acks {
