@@ -141,10 +141,21 @@ func needsAllServices(panel string) bool {
 	return slices.Contains([]string{"Moldau / Services", "Moldau / SQL", "Moldau / Mirrors"}, dashboard)
 }
 
-// pipeline starts a worker that copies the changes of a PostgreSQL table to a file, and returns its URL.
+// pipeline starts a worker that copies the changes of a PostgreSQL table to a file, and a topic to an Iceberg
+// table. It returns the worker's URL.
 func pipeline(t *testing.T, brokers string) string {
 	t.Helper()
-	db, worker := sdktest.Postgres(t), node.Service(t, "connect", brokers)
+	db := sdktest.Postgres(t)
+	worker := node.Service(t, "connect", brokers, "moldau.tables.warehouse="+filepath.Join(t.TempDir(), "tables"))
+	for _, args := range []string{
+		"topic create rows -c moldau.table.enable=true -c moldau.table.commit.ms=100", "produce rows",
+	} {
+		cmd := exec.Command(node.Binary(t), append(strings.Fields(args), "--brokers", brokers)...)
+		cmd.Stdin = strings.NewReader("row\n")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
 	conn, err := pgx.Connect(t.Context(), fmt.Sprintf("host=127.0.0.1 port=%d user=postgres dbname=postgres", db.Port))
 	if err != nil {
 		t.Fatal(err)
