@@ -132,7 +132,7 @@ func (p *jsonPart) schema(depth int) *sdk.Schema {
 	switch s.Type = sdk.TypeOf(p.Kind); {
 	case p.OneOf != nil || kind == "":
 		return nil
-	case s.Type != 0 && s.Type != sdk.Map:
+	case s.Type != 0 && s.Type < sdk.Array: // a primitive type
 	case kind == "integer":
 		s.Type = sdk.Int64
 	case kind == "number":

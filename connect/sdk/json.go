@@ -101,17 +101,7 @@ func (j JSON) append(to []byte, s *Schema, value any, depth int) ([]byte, error)
 		if s != nil {
 			elem = s.Elem
 		}
-		to = append(to, '{')
-		var err error
-		for i, name := range SortedKeys(v) {
-			if i > 0 {
-				to = append(to, ',')
-			}
-			if to, err = j.append(append(AppendQuoted(to, name), ':'), elem, v[name], depth+1); err != nil {
-				return to, err
-			}
-		}
-		return append(to, '}'), nil
+		return j.appendMap(to, elem, v, depth)
 	case *Struct:
 		if v == nil {
 			return append(to, "null"...), nil
@@ -129,6 +119,26 @@ func (j JSON) append(to []byte, s *Schema, value any, depth int) ([]byte, error)
 		return append(to, '}'), nil
 	}
 	return to, fmt.Errorf("the Go type %T is not a Connect data type", value)
+}
+
+// appendMap appends the entries of a map in the order of their names.
+func (j JSON) appendMap(to []byte, elem *Schema, m map[string]any, depth int) (_ []byte, err error) {
+	names := make([]string, 0, 32) // on the stack
+	for name := range m {          //det:ok sorted below
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	to = append(to, '{')
+	for i, name := range names {
+		if i > 0 {
+			to = append(to, ',')
+		}
+		to, err = j.append(append(AppendQuoted(to, name), ':'), elem, m[name], depth+1)
+		if err != nil {
+			return to, err
+		}
+	}
+	return append(to, '}'), nil
 }
 
 func timeText(s *Schema, v time.Time) string {

@@ -1,85 +1,37 @@
 package sdk
 
 import (
-	"bytes"
-	"cmp"
-	"encoding/json"
-	"encoding/json/jsontext"
-	"errors"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/codec/jsonscan"
 	"github.com/moldau/moldau/internal/codec/logical"
 )
 
 // ParseJSON parses a schemaless JSON value. Integers become int64, or Decimal if they overflow
 // int64. Other numbers become float64, or Decimal if a float64 would change their digits.
-func ParseJSON(b []byte) (any, error) { return ParseJSONWith(b, parseNumber) }
-
-// ParseJSONWith is like ParseJSON, but number converts the text of each number.
-func ParseJSONWith(b []byte, number func(string) any) (any, error) {
-	d := jsontext.NewDecoder(bytes.NewBuffer(b), jsontext.AllowDuplicateNames(true))
-	value, err := readJSON(d, number)
+func ParseJSON(b []byte) (any, error) {
+	s := jsonscan.Scanner{Data: b, DepthMax: jsonscan.StandardDepth}
+	value := s.Value(jsonscan.Form{Number: numberOf})
+	err := s.Finish()
 	if err != nil {
-		// The messages of encoding/json are shorter, and do not change between builds.
-		plain := json.NewDecoder(bytes.NewReader(b)).Decode(new(json.RawMessage))
-		return nil, fmt.Errorf("the value is not valid JSON: %w", cmp.Or(plain, err))
-	}
-	if len(bytes.TrimSpace(b[d.InputOffset():])) > 0 {
-		return nil, errors.New("the value is not valid JSON: unexpected trailing data")
+		return nil, err
 	}
 	return value, nil
 }
 
-// readJSON reads the next value. The decoder limits the depth.
-func readJSON(d *jsontext.Decoder, number func(string) any) (any, error) {
-	token, err := d.ReadToken()
-	if err != nil {
-		return nil, err
+func numberOf(text []byte, n int64, small bool) (any, error) {
+	if small {
+		return n, nil
 	}
-	switch token.Kind() {
-	case '{':
-		return readMembers(d, number)
-	case '[':
-		return readElements(d, number)
-	case '"':
-		return token.String(), nil
-	case '0':
-		return number(token.String()), nil
-	case 't', 'f':
-		return token.Bool(), nil
-	}
-	return nil, nil
-}
-
-func readMembers(d *jsontext.Decoder, number func(string) any) (any, error) {
-	members := map[string]any{}
-	for {
-		token, err := d.ReadToken()
-		if err != nil || token.Kind() == '}' {
-			return members, err
-		}
-		name := token.String()
-		members[name], err = readJSON(d, number)
-		if err != nil {
-			return nil, err
+	if len(text) <= exactDigits+1 {
+		f, err := strconv.ParseFloat(string(text), 64)
+		if err == nil {
+			return f, nil
 		}
 	}
-}
-
-func readElements(d *jsontext.Decoder, number func(string) any) (any, error) {
-	elements := []any{}
-	for d.PeekKind() != ']' {
-		element, err := readJSON(d, number)
-		if err != nil {
-			return nil, err
-		}
-		elements = append(elements, element)
-	}
-	_, err := d.ReadToken()
-	return elements, err
+	return parseNumber(string(text)), nil
 }
 
 const (

@@ -17,9 +17,10 @@ func newConnectReader(writer *schema.AvroType, root *types.Type, rules reading) 
 	r := &connectReader{reading: rules, in: jsonReader{exactIntegers: true}}
 	read, err := r.compile(writer, root)
 	return func(payload []byte) (row.Value, error) {
-		r.in.jsonScanner = jsonScanner{data: payload, arena: r.arena}
+		r.in.arena = r.arena
+		r.in.start(payload)
 		v := read()
-		return v, r.in.err
+		return v, r.in.Err
 	}, err
 }
 
@@ -27,8 +28,8 @@ func newConnectReader(writer *schema.AvroType, root *types.Type, rules reading) 
 func (r *connectReader) compile(w *schema.AvroType, t *types.Type) (avroRead, error) {
 	read, err := r.compileValue(w, t)
 	return func() row.Value {
-		if r.in.peek() == 'n' {
-			r.in.word("null")
+		if r.in.Peek() == 'n' {
+			r.in.Word("null")
 			return row.Null
 		}
 		return read()
@@ -39,7 +40,7 @@ func (r *connectReader) compileValue(w *schema.AvroType, t *types.Type) (avroRea
 	switch {
 	case isVariableDecimal(w) && t.IsNumeric():
 		read, err := r.record(w, variableParts())
-		return r.converted(read, variableConverter(t), r.in.fail), err
+		return r.converted(read, variableConverter(t), r.in.Fail), err
 	case w.Kind == "record" && t.Kind == types.KindStruct:
 		return r.record(w, t)
 	case w.Kind == "array" && t.Kind == types.KindArray:
@@ -47,10 +48,10 @@ func (r *connectReader) compileValue(w *schema.AvroType, t *types.Type) (avroRea
 		return r.items('[', row.List, elem), err
 	case w.Kind == "map" && t.Kind == types.KindMap:
 		value, err := r.compile(w.Items, t.Elem)
-		return r.items('{', mapOf, func() row.Value { return row.Borrow(r.in.name()) }, value), err
+		return r.items('{', mapOf, func() row.Value { return row.Borrow(r.in.Name()) }, value), err
 	}
 	convert, err := r.scalarConverter(w, t)
-	read := r.converted(r.plain(w), convert, r.in.fail)
+	read := r.converted(r.plain(w), convert, r.in.Fail)
 	if avroDecimal(w) == nil || !t.IsNumeric() {
 		return read, err
 	}
@@ -60,9 +61,9 @@ func (r *connectReader) compileValue(w *schema.AvroType, t *types.Type) (avroRea
 			return row.Null, err
 		}
 		return fitNumber(v, scale, t)
-	}, r.in.fail)
+	}, r.in.Fail)
 	return func() row.Value {
-		if r.in.peek() == '"' {
+		if r.in.Peek() == '"' {
 			return read()
 		}
 		return number()
@@ -70,7 +71,7 @@ func (r *connectReader) compileValue(w *schema.AvroType, t *types.Type) (avroRea
 }
 
 func (r *connectReader) numberText() row.Value {
-	text, _, _ := r.in.number()
+	text, _, _ := r.in.Number()
 	return row.Borrow(text)
 }
 
@@ -85,18 +86,18 @@ func (r *connectReader) plain(w *schema.AvroType) avroRead {
 
 // open consumes the start of an array or an object, and reports whether an element follows.
 func (r *connectReader) open(opener byte) bool {
-	if r.in.peek() != opener {
-		r.in.malformed(string(opener))
+	if r.in.Peek() != opener {
+		r.in.Malformed(string(opener))
 		return false
 	}
-	return r.in.open(opener + 2) // see jsonScanner.skip
+	return r.in.Open(opener + 2) // in ASCII, ] and } are two places after [ and {
 }
 
 // items reads an array or a map whose items consist of the given parts.
 func (r *connectReader) items(opener byte, build func([]row.Value) row.Value, parts ...avroRead) avroRead {
 	return func() row.Value {
 		mark := len(r.stack)
-		for more := r.open(opener); more; more = r.in.more(opener + 2) {
+		for more := r.open(opener); more; more = r.in.More(opener + 2) {
 			for _, read := range parts {
 				r.push(read())
 			}
@@ -126,12 +127,12 @@ func (r *connectReader) record(w *schema.AvroType, t *types.Type) (avroRead, err
 	}
 	return func() row.Value {
 		cells := r.nulls(len(t.Fields))
-		for more := r.open('{'); more; more = r.in.more('}') {
-			m, ok := members[string(r.in.name())]
+		for more := r.open('{'); more; more = r.in.More('}') {
+			m, ok := members[string(r.in.Name())]
 			if ok {
 				cells[m.index] = m.read()
 			} else {
-				r.in.skip(0)
+				r.in.Skip()
 			}
 		}
 		return row.List(cells)

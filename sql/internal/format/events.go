@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/moldau/moldau/internal/codec/jsonscan"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/row"
@@ -33,26 +34,14 @@ func splitEvent(data []byte) (identity []byte, payload int, err error) {
 	if len(data) >= headerSize && data[0] == 0 {
 		return data[:headerSize], headerSize, nil
 	}
-	s := jsonScanner{data: data, arena: &arena{}}
-	for more := s.peek() == '{' && s.open('}'); more; more = s.more('}') {
-		name := string(s.name())
-		s.peek()
-		start := s.pos
-		s.skip(0)
-		switch name {
-		case "schema":
-			identity = data[start:s.pos]
-		case "payload":
-			payload = start
-		}
+	parts, err := jsonscan.Split(data, depthMax)
+	if err != nil {
+		return nil, 0, err
 	}
-	if s.err != nil {
-		return nil, 0, s.err
-	}
-	if !bytes.HasPrefix(identity, []byte("{")) || payload == 0 {
+	if !bytes.HasPrefix(parts.Schema, []byte("{")) || parts.Payload == nil {
 		return nil, 0, errNoEventSchema
 	}
-	return identity, payload, nil
+	return parts.Schema, len(parts.Before), nil
 }
 
 // EventSchema returns the schema of the key or the value of a change event.

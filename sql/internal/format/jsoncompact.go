@@ -3,6 +3,7 @@ package format
 import (
 	"math"
 
+	"github.com/moldau/moldau/internal/codec/jsonscan"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
@@ -86,8 +87,8 @@ func (d *compactDecoder) read(data []byte, into row.Row) bool {
 	if pos >= len(data) || data[pos] != '{' || r.registry && data[0] != 0 {
 		return false
 	}
-	r.data = data
-	r.err = nil
+	r.Data = data
+	r.Err = nil
 	d.general.arena.reset()
 	clear(into)
 	for i := range d.members {
@@ -98,7 +99,7 @@ func (d *compactDecoder) read(data []byte, into row.Row) bool {
 		}
 		var v row.Value
 		if data[start] == '"' && m.text {
-			pos = plainEnd(data, start+1)
+			pos = jsonscan.PlainEnd(data, start+1)
 			if pos < len(data) && data[pos] == '"' {
 				v = row.Borrow(data[start+1 : pos])
 				pos++
@@ -112,16 +113,16 @@ func (d *compactDecoder) read(data []byte, into row.Row) bool {
 		}
 		if v.IsNull() {
 			v = r.valueAt(start, m.node)
-			if r.err != nil {
+			if r.Err != nil {
 				return false
 			}
-			pos = r.pos
+			pos = r.Pos
 		}
 		if m.column >= 0 {
 			into[m.column] = v
 		}
 		if pos >= len(data) || data[pos] != ',' {
-			r.pos = pos
+			r.Pos = pos
 			return r.endsRecord()
 		}
 	}
@@ -150,9 +151,9 @@ func smallInteger(data []byte, start int) (n int64, end int) {
 
 // valueAt reads the value at a position. If n is nil, it only checks the syntax.
 func (r *jsonReader) valueAt(pos int, n *jsonNode) row.Value {
-	r.pos = pos
+	r.Pos = pos
 	if n == nil {
-		r.skip(0)
+		r.Skip()
 		return row.Null
 	}
 	return r.value(n)
@@ -160,10 +161,10 @@ func (r *jsonReader) valueAt(pos int, n *jsonNode) row.Value {
 
 // endsRecord reports whether only the closing brace and white space follow.
 func (r *jsonReader) endsRecord() bool {
-	if r.peek() != '}' {
+	if r.Peek() != '}' {
 		return false
 	}
-	r.pos++
-	r.peek()
-	return r.pos == len(r.data)
+	r.Pos++
+	r.Peek()
+	return r.Pos == len(r.Data)
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/codec/jsonscan"
 	"github.com/moldau/moldau/internal/codec/textfile"
 	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/sql/internal/row"
@@ -78,7 +79,8 @@ func entryType(m *types.Type) *types.Type {
 }
 
 type jsonReader struct {
-	jsonScanner
+	jsonscan.Scanner
+	arena         *arena
 	root          *jsonNode
 	registry      bool      // the format is JSON_SR
 	exact         bool      // a value that its type would change is an error
@@ -101,6 +103,11 @@ func newJSONReader(root *types.Type, used []bool, a *arena, t Target) *jsonReade
 	return r
 }
 
+// start sets the text to read.
+func (r *jsonReader) start(text []byte) {
+	r.Scanner = jsonscan.Scanner{Data: text, DepthMax: depthMax, Unescaped: &r.arena.bytes, Lenient: true}
+}
+
 // read is a readFunc for a whole key or value.
 func (r *jsonReader) read(data []byte) (row.Value, error) {
 	if r.registry {
@@ -114,30 +121,28 @@ func (r *jsonReader) read(data []byte) (row.Value, error) {
 	if err != nil {
 		return row.Null, err
 	}
-	r.jsonScanner = jsonScanner{data: text, arena: r.arena}
+	r.start(text)
 	v := r.value(r.root)
-	if r.peek(); r.pos < len(r.data) {
-		r.malformed("the end of the data")
+	r.End()
+	if r.Err != nil && !r.registry && len(data) > headerSize && data[0] == 0 {
+		return row.Null, fmt.Errorf("%w; the data starts with a schema id, so use the format %s", r.Err, registryFormats)
 	}
-	if r.err != nil && !r.registry && len(data) > headerSize && data[0] == 0 {
-		return row.Null, fmt.Errorf("%w; the data starts with a schema id, so use the format %s", r.err, registryFormats)
-	}
-	return v, r.err
+	return v, r.Err
 }
 
 func (r *jsonReader) value(n *jsonNode) row.Value {
-	c, kind := r.peek(), n.t.Kind
+	c, kind := r.Peek(), n.t.Kind
 	switch {
 	case c == 'n':
-		r.word("null")
+		r.Word("null")
 		return row.Null
 	case kind == types.KindString:
 		if !n.keep {
-			r.skip(0)
+			r.Skip()
 			return row.Null
 		}
 		if c == '"' {
-			return row.Borrow(r.str())
+			return row.Borrow(r.Str())
 		}
 		return row.Borrow(r.arena.keep(r.appendText(c)))
 	case n.union:
@@ -151,25 +156,25 @@ func (r *jsonReader) value(n *jsonNode) row.Value {
 	case c == '{' && kind == types.KindMap, c == '[' && n.entry != nil:
 		return r.entries(n, c)
 	case (c == 't' || c == 'f') && kind == types.KindBoolean:
-		r.word(strconv.FormatBool(c == 't'))
+		r.Word(strconv.FormatBool(c == 't'))
 		return row.Bool(c == 't')
 	case c == '"' && kind == types.KindBytes:
-		return r.check(r.arena.base64(r.str()))
+		return r.check(r.arena.base64(r.Str()))
 	case c == '"' && (n.t.IsNumeric() || n.t.IsTemporal()) && !r.exact:
 		if r.precise && n.t.HasClock() {
-			return r.check((&reading{precise: true}).parseTime(r.str(), n.t))
+			return r.check((&reading{precise: true}).parseTime(r.Str(), n.t))
 		}
 		if r.exactIntegers {
-			return r.check(parseText(r.str(), n.t))
+			return r.check(parseText(r.Str(), n.t))
 		}
-		return r.check(parseNumber(r.str(), n.t))
+		return r.check(parseNumber(r.Str(), n.t))
 	}
 	return r.mismatch(n, c)
 }
 
 func (r *jsonReader) check(v row.Value, err error) row.Value {
 	if err != nil {
-		r.fail(err)
+		r.Fail(err)
 	}
 	return v
 }
@@ -186,15 +191,15 @@ func (r *jsonReader) mismatch(n *jsonNode, c byte) row.Value {
 	case 't', 'f':
 		what = "a boolean"
 	}
-	r.skip(0) // a syntax error takes precedence
-	r.fail(fmt.Errorf("cannot read %s as %s", what, n.t.Kind))
+	r.Skip() // a syntax error takes precedence
+	r.Fail(fmt.Errorf("cannot read %s as %s", what, n.t.Kind))
 	return row.Null
 }
 
 func (r *jsonReader) numeric(n *jsonNode) row.Value {
-	text, i, small := r.number()
+	text, i, small := r.Number()
 	switch kind := n.t.Kind; {
-	case r.err != nil:
+	case r.Err != nil:
 		return row.Null
 	case kind == types.KindDecimal:
 		return r.check(parseNumber(text, n.t))
@@ -255,17 +260,17 @@ func IsDouble(number string) bool {
 
 // appendText consumes a value that is not a string, and appends its text to the arena's bytes.
 func (r *jsonReader) appendText(c byte) []byte {
-	start := r.pos
-	if r.skip(0); r.err != nil {
+	start := r.Pos
+	if r.Skip(); r.Err != nil {
 		return r.arena.bytes
 	}
-	raw := r.data[start:r.pos]
+	raw := r.Data[start:r.Pos]
 	if r.exact || c != '{' && c != '[' && !bytes.ContainsAny(raw, ".E-") && (c == 't' || c == 'f' || !bytes.Contains(raw, []byte("e"))) {
 		return append(r.arena.bytes, raw...)
 	}
 	v, err := tree.Parse(string(raw))
 	if err != nil {
-		r.fail(fmt.Errorf("cannot read the value at byte %d as STRING: it exceeds a limit on depth or length", start))
+		r.Fail(fmt.Errorf("cannot read the value at byte %d as STRING: it exceeds a limit on depth or length", start))
 		return r.arena.bytes
 	}
 	return appendTreeText(r.arena.bytes, v)
@@ -292,7 +297,7 @@ func appendTreeText(dst []byte, v *tree.Value) []byte {
 
 func (r *jsonReader) array(n *jsonNode) row.Value {
 	mark := len(r.arena.stack)
-	for more := r.open(']'); more; more = r.more(']') {
+	for more := r.Open(']'); more; more = r.More(']') {
 		if v := r.value(n.elem); n.keep {
 			r.arena.push(v)
 		}
@@ -303,10 +308,10 @@ func (r *jsonReader) array(n *jsonNode) row.Value {
 // entries reads a map from an object, or from an array of keys and values.
 func (r *jsonReader) entries(n *jsonNode, opener byte) row.Value {
 	mark, closer := len(r.arena.stack), opener+2
-	for more := r.open(closer); more; more = r.more(closer) {
+	for more := r.Open(closer); more; more = r.More(closer) {
 		var key, value row.Value
 		if opener == '{' {
-			key = row.Borrow(r.name())
+			key = row.Borrow(r.Name())
 			value = r.value(n.elem)
 		} else if entry := r.value(n.entry).Elems(); entry != nil {
 			key, value = entry[0], entry[1]
@@ -322,32 +327,32 @@ func (r *jsonReader) entries(n *jsonNode, opener byte) row.Value {
 func (r *jsonReader) object(n *jsonNode) row.Value {
 	cells, deferred := r.arena.nulls(len(n.fields)), false
 	clear(n.state)
-	for i, more := 0, r.open('}'); more; i, more = i+1, r.more('}') {
+	for i, more := 0, r.Open('}'); more; i, more = i+1, r.More('}') {
 		var exact, upper int
-		if i < len(n.members) && bytes.HasPrefix(r.data[r.pos:], n.members[i].prefix) {
+		if i < len(n.members) && bytes.HasPrefix(r.Data[r.Pos:], n.members[i].prefix) {
 			m := &n.members[i]
-			r.pos, exact, upper = r.pos+len(m.prefix), m.exact, m.upper
+			r.Pos, exact, upper = r.Pos+len(m.prefix), m.exact, m.upper
 		} else {
 			exact, upper = r.member(n, i)
 		}
 		if r.sampledRoot != nil && r.loses(n, max(exact, upper)) {
 			return r.check(row.Null, errInferred(types.KindStruct))
 		}
-		start, read := r.pos, false
+		start, read := r.Pos, false
 		if upper >= 0 && !n.state[upper].exact {
 			cells[upper], read = r.value(n.fields[upper]), true
-			if n.state[upper].err = r.err; r.err != nil {
-				r.err, read, deferred = nil, false, true
+			if n.state[upper].err = r.Err; r.Err != nil {
+				r.Err, read, deferred = nil, false, true
 			}
 		}
 		if exact >= 0 {
-			r.pos, n.state[exact] = start, fieldState{exact: true, set: true}
-			if cells[exact] = r.value(n.fields[exact]); r.err != nil {
-				r.err = inField(n.t.Fields[exact].Name, r.err)
+			r.Pos, n.state[exact] = start, fieldState{exact: true, set: true}
+			if cells[exact] = r.value(n.fields[exact]); r.Err != nil {
+				r.Err = inField(n.t.Fields[exact].Name, r.Err)
 			}
 		} else if !read {
-			r.pos = start
-			r.skip(0)
+			r.Pos = start
+			r.Skip()
 		}
 	}
 	for i, f := range n.fields {
@@ -355,7 +360,7 @@ func (r *jsonReader) object(n *jsonNode) row.Value {
 			cells[i] = row.Null
 		}
 		if deferred && n.state[i].err != nil {
-			r.fail(inField(n.t.Fields[i].Name, n.state[i].err))
+			r.Fail(inField(n.t.Fields[i].Name, n.state[i].err))
 		}
 	}
 	return row.List(cells)
@@ -365,7 +370,7 @@ func (r *jsonReader) object(n *jsonNode) row.Value {
 // Such a member of the record itself is only a column that the query does not have.
 func (r *jsonReader) loses(n *jsonNode, field int) bool {
 	if field < 0 {
-		return n.keep && n != r.sampledRoot && r.peek() != 'n'
+		return n.keep && n != r.sampledRoot && r.Peek() != 'n'
 	}
 	repeated := n.state[field].set
 	n.state[field].set = true
@@ -375,9 +380,9 @@ func (r *jsonReader) loses(n *jsonNode, field int) bool {
 // member consumes the name of the member at index i, looks up its fields, and remembers the result.
 func (r *jsonReader) member(n *jsonNode, i int) (exact, upper int) {
 	n.lookups++
-	start := r.pos
-	name := row.Borrow(r.name()).Str()
-	if r.err != nil {
+	start := r.Pos
+	name := row.Borrow(r.Name()).Str()
+	if r.Err != nil {
 		return -1, -1
 	}
 	lookup := func(name string) int {
@@ -389,7 +394,7 @@ func (r *jsonReader) member(n *jsonNode, i int) (exact, upper int) {
 	if exact, upper = lookup(name), lookup(strings.ToUpper(name)); upper == exact {
 		upper = -1
 	}
-	if prefix := r.data[start:r.pos]; i <= len(n.members) && i < membersMax && len(prefix) <= prefixMax {
+	if prefix := r.Data[start:r.Pos]; i <= len(n.members) && i < membersMax && len(prefix) <= prefixMax {
 		if i == len(n.members) {
 			n.members = append(n.members, jsonMember{})
 		}
@@ -402,21 +407,21 @@ func (r *jsonReader) member(n *jsonNode, i int) (exact, upper int) {
 // it chooses the branch that declares most of the members. An object with the names of the
 // branches themselves, which a query without a schema id writes, is read as a plain struct.
 func (r *jsonReader) oneOf(n *jsonNode, c byte) row.Value {
-	start := r.pos
+	start := r.Pos
 	var names []string
 	if c == '{' {
-		for more := r.open('}'); more; more = r.more('}') {
-			names = append(names, string(r.name()))
-			r.skip(0)
+		for more := r.Open('}'); more; more = r.More('}') {
+			names = append(names, string(r.Name()))
+			r.Skip()
 		}
 	} else {
-		r.skip(0)
+		r.Skip()
 	}
-	if r.err != nil {
+	if r.Err != nil {
 		return row.Null
 	}
-	raw := r.data[start:r.pos]
-	r.pos = start
+	raw := r.Data[start:r.Pos]
+	r.Pos = start
 	if declared(n.t, names) > 0 {
 		return r.object(n)
 	}

@@ -9,6 +9,7 @@ import (
 	"math/bits"
 	"strconv"
 
+	"github.com/moldau/moldau/internal/codec/jsonscan"
 	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
@@ -86,7 +87,7 @@ func eightDigits(n uint64) uint64 {
 }
 
 func appendJSONString(dst []byte, v row.Value) []byte {
-	if text := v.Bytes(); plainEnd(text, 0) == len(text) {
+	if text := v.Bytes(); jsonscan.PlainEnd(text, 0) == len(text) {
 		return append(append(append(dst, '"'), text...), '"')
 	}
 	return tree.AppendQuote(dst, v.Str())
@@ -211,3 +212,6 @@ func jsonObjectWriter(t *types.Type, shape *jsonShape) (writeFunc, error) {
 		return append(dst, '}'), nil
 	}, err
 }
+
+// ones repeats a byte in each byte of a word when it is multiplied by that byte.
+const ones = 0x0101010101010101

@@ -173,9 +173,16 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 		return err
 	}
 	var line []byte
+	var name string
+	var nameErr error
+	var t *target // nil until a record of the run is written
 	for i := range records {
 		r := &records[i]
-		name, err := s.nameOf(r.Topic)
+		if i == 0 || r.Topic != records[i-1].Topic || r.From != records[i-1].From { // a run of records starts
+			name, nameErr = s.nameOf(r.Topic)
+			t = nil
+		}
+		err := nameErr
 		if err == nil {
 			line, err = appendLine(line[:0], r.Value)
 		}
@@ -185,14 +192,16 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 			}
 			continue
 		}
-		t, err := s.open(name)
-		if err != nil {
-			return cmp.Or(s.flushBuffers(), sdk.Partly(i, err))
+		if t == nil {
+			t, err = s.open(name)
+			if err != nil {
+				return cmp.Or(s.flushBuffers(), sdk.Partly(i, err))
+			}
+			s.last[r.From] = name
 		}
 		if err := t.writeLine(line); err != nil {
 			return err
 		}
-		s.last[r.From] = name
 	}
 	return s.flushBuffers()
 }
