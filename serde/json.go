@@ -1,11 +1,11 @@
 package serde
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
 
+	"github.com/moldau/moldau/internal/codec/jsonscan"
 	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -18,7 +18,7 @@ import (
 type jsonFormat struct{ compiled *jsonschema.Schema }
 
 func newJSONFormat(s *schema.JSONSchema) (*jsonFormat, error) {
-	compiled, err := s.Compiled()
+	compiled, err := compileJSON(s)
 	return &jsonFormat{compiled: compiled}, err
 }
 
@@ -36,14 +36,20 @@ func (f *jsonFormat) fromJSON(text []byte) ([]byte, error) {
 		return nil, err
 	}
 	payload := v.Append(nil, tree.Decimal)
-	document, err := jsonschema.UnmarshalJSON(bytes.NewReader(payload))
-	if err != nil {
-		return nil, err
-	}
+	in := jsonscan.Scanner{Data: payload, DepthMax: jsonscan.StandardDepth}
+	document := in.Value(jsonscan.Form{Number: libraryNumber}) // the tree has checked the syntax
 	if err := f.compiled.Validate(document); err != nil {
 		return nil, invalidDocument(err)
 	}
 	return payload, nil
+}
+
+// libraryNumber returns an int64 if it can, because the library formats each number before it compares it.
+func libraryNumber(text []byte, n int64, small bool) (any, error) {
+	if small {
+		return n, nil
+	}
+	return json.Number(text), nil
 }
 
 // invalidDocument returns an error that lists each location that does not match the schema, with
@@ -59,7 +65,7 @@ func invalidDocument(err error) error {
 	visit = func(e *jsonschema.ValidationError) {
 		const reasonsMax = 10
 		if len(e.Causes) == 0 && len(reasons) < reasonsMax {
-			reason := e.ErrorKind.LocalizedString(printer)
+			reason := withoutAddedType(e.ErrorKind).LocalizedString(printer)
 			if len(e.InstanceLocation) > 0 {
 				reason = strings.Join(e.InstanceLocation, ".") + ": " + reason
 			}

@@ -29,7 +29,7 @@ func NewValidator(s schema.Schema, clk clock.Clock) (func(payload []byte, work *
 	case *schema.AvroSchema:
 		return func(payload []byte, work *int) error { return validateAvro(s.Root, payload, work) }, nil
 	case *schema.JSONSchema:
-		root, err := s.Compiled()
+		root, err := compileJSON(s)
 		return (&jsonValidator{root: root, clock: clk}).validate, err
 	case *schema.ProtobufSchema:
 		f, err := newProtobufFormat(s, "")

@@ -2,13 +2,12 @@ package serde
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
-	"strings"
 	"sync"
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/codec/jsonscan"
 	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
@@ -21,6 +20,8 @@ const (
 	valuesMax  = 1 << 19
 	// exponentDigitsMax limits the exponent of a number, which the library expands to all its digits.
 	exponentDigitsMax = 3
+	// numberLenMax is Jackson's limit on the characters of a number.
+	numberLenMax = 1000
 )
 
 // jsonValidator validates untrusted documents.
@@ -40,11 +41,7 @@ func (j *jsonValidator) validate(payload []byte, work *int) error {
 	if !utf8.Valid(payload) {
 		return errNotUTF8
 	}
-	parsed, err := tree.ParseUnique(string(payload)) // readers disagree on which of two members counts
-	if err != nil {
-		return fmt.Errorf("it is not JSON: %w", err)
-	}
-	document, err := jsonDocument(parsed, 0)
+	document, err := jsonDocument(payload)
 	if err != nil {
 		return err
 	}
@@ -58,33 +55,30 @@ func (j *jsonValidator) validate(payload []byte, work *int) error {
 	return invalidDocument(j.root.Validate(document))
 }
 
-// jsonDocument converts a value to the library's form.
-func jsonDocument(v *tree.Value, depth int) (document any, err error) {
-	if depth > payloadDepthMax {
-		return nil, errTooDeep
+// jsonDocument parses a payload into the library's form. It rejects two members with the same name, because readers
+// disagree on which of them counts.
+func jsonDocument(payload []byte) (any, error) {
+	s := jsonscan.Scanner{Data: payload, DepthMax: payloadDepthMax}
+	document := s.Value(jsonscan.Form{Number: limitedNumber, Unique: true, ValuesMax: valuesMax})
+	s.End()
+	if s.Err == nil {
+		return document, nil
 	}
-	switch v.Kind {
-	case tree.Bool:
-		return v.Text == "true", nil
-	case tree.String:
-		return v.Text, nil
-	case tree.Number:
-		if e := strings.IndexAny(v.Text, "eE"); e >= 0 && len(strings.TrimLeft(v.Text[e+1:], "+-0")) > exponentDigitsMax {
-			return nil, fmt.Errorf("the exponent of a number has more than %d digits", exponentDigitsMax)
-		}
-		return json.Number(v.Text), nil
-	case tree.Array:
-		list := make([]any, len(v.Members))
-		for i := 0; i < len(list) && err == nil; i++ {
-			list[i], err = jsonDocument(&v.Members[i].Value, depth+1)
-		}
-		return list, err
-	case tree.Object:
-		object := make(map[string]any, len(v.Members))
-		for i := 0; i < len(v.Members) && err == nil; i++ {
-			object[v.Members[i].Name], err = jsonDocument(&v.Members[i].Value, depth+1)
-		}
-		return object, err
+	_, err := tree.ParseUnique(string(payload)) // its errors have a line and a column
+	if err != nil {
+		return nil, fmt.Errorf("it is not JSON: %w", err)
 	}
-	return nil, nil
+	return nil, s.Err
+}
+
+// limitedNumber is like libraryNumber, but rejects a number that is expensive to compare.
+func limitedNumber(text []byte, n int64, small bool) (any, error) {
+	if len(text) > numberLenMax {
+		return nil, fmt.Errorf("a number has more than %d characters", numberLenMax)
+	}
+	e := max(bytes.IndexByte(text, 'e'), bytes.IndexByte(text, 'E'))
+	if e >= 0 && len(bytes.TrimLeft(text[e+1:], "+-0")) > exponentDigitsMax {
+		return nil, fmt.Errorf("the exponent of a number has more than %d digits", exponentDigitsMax)
+	}
+	return libraryNumber(text, n, small)
 }

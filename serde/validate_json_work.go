@@ -193,6 +193,8 @@ func (m *jsonMeter) compare(v any, times int) {
 		m.spend(times * (len(v) / 64))
 	case json.Number:
 		m.spend(times * (numberSteps + len(v)))
+	case int64:
+		m.spend(times * numberSteps)
 	}
 }
 

@@ -51,6 +51,10 @@ func validatorCases() []validatorCase {
 		{schema.JSON, `{"properties":{"n":{"type":"integer","minimum":1}},"required":["n"]}`, map[string]string{
 			`{"n":1}`: "", `{"n":0}`: "n: minimum", `{}`: "missing property", `{"n":1} x`: "not JSON", ``: "not JSON",
 			`{"n":1e999999999}`: "exponent", arrays(200): "levels deep",
+			`{"n":1.0}`: "", `{"n":-0}`: "n: minimum", `{"n":1.5}`: "want integer",
+			`{"n":"1"}`: "got string, want integer",
+			`{"n":1e2}`: "", `{"n":15e-1}`: "want integer", `{"n":12345678901234567890}`: "",
+			`{"n":1` + strings.Repeat("0", 1000) + "}": "1000 characters", `{"n":1,"s":"\ud800"}`: "surrogate pair",
 		}},
 		{schema.JSON, `{"allOf":[{"items":{"$ref":"#"}},{"items":{"$ref":"#"}}]}`, map[string]string{arrays(5): "", arrays(60): "limit on work"}},
 		{schema.JSON, `{"if":{"minItems":1},"then":{"items":{"$ref":"#"}},"else":{"items":{"$ref":"#"}}}`, map[string]string{arrays(60): ""}},
@@ -127,6 +131,30 @@ func TestJSONMemoryIsProportionalToTheSteps(t *testing.T) {
 			if err == nil || allocated > 16*steps {
 				t.Errorf("%d items %s have allocated %d bytes: %v", items, item, allocated, err)
 			}
+		}
+	}
+}
+
+func TestJSONValuesAreLimited(t *testing.T) {
+	validate := validatorCase{kind: schema.JSON, text: `{}`}.validator(t)
+	err := validate([]byte("["+strings.Repeat("0,", valuesMax)+"0]"), new(1<<30))
+	if !strings.Contains(fmt.Sprint(err), "more than 524288 values") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func BenchmarkValidateJSON(b *testing.B) {
+	validate := validatorCase{kind: schema.JSON, text: `{"type":"object","required":["id"],"properties":{
+		"id":{"type":"integer"},"version":{"type":"integer"},"customer":{"type":"integer"},"city":{"type":"string"},
+		"status":{"type":"string"},"note":{"type":"string"},"amount":{"type":"number"},"paid":{"type":"boolean"}}}`,
+	}.validator(b)
+	payload := []byte(`{"id":4711,"version":0,"customer":306409,"city":"Prague","status":"shipped",` +
+		`"note":"order 4711 of the web shop","amount":4711.25,"paid":false}`)
+	b.ReportAllocs()
+	for b.Loop() {
+		err := validate(payload, new(1<<19))
+		if err != nil {
+			b.Fatal(err)
 		}
 	}
 }

@@ -115,6 +115,9 @@ func (x memberIndex) get(v *tree.Value, name string) *tree.Value {
 // Compiled returns the compiled schema, which validates documents.
 func (s *JSONSchema) Compiled() (*jsonschema.Schema, error) { return s.compile() }
 
+// Compile is like Compiled, but returns a new result that the caller may modify.
+func (s *JSONSchema) Compile() (*jsonschema.Schema, error) { return compileJSON(s.root, s.references) }
+
 // AdditionalItems returns the compiled additionalItems of a subschema whose items is not a tuple.
 // Validation ignores such a keyword, but Confluent's compatibility checks compare it. The result is
 // nil if the keyword cannot be compiled.
