@@ -31,7 +31,7 @@ func TestServer(t *testing.T) {
 	}{
 		{"shop", matchesJava}, {"kills", roundTrips}, {"lost", lostHistory}, {"faults", sourceFaults}, {"dropped", droppedCollection}, {"large", largeEvents},
 		{"signals", incrementalSnapshot}, {"modes", startModes}, {"models", writeModels}, {"hostile", hostileDestination},
-		{"reset", resetOffsets}, {"filtered", filteredCopy},
+		{"reset", resetOffsets}, {"filtered", filteredCopy}, {"mixed", mixedChanges},
 		{"filters", changedFilters}, {"renames", renames}, {"transactions", transactions}, {"retries", retryableWrites}, {"manual", manual}, {"speed", speed},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(connect(t, uri, test.name)) })

@@ -2,7 +2,9 @@ package mongodb_test
 
 import (
 	"fmt"
+	"maps"
 	"math/big"
+	"math/rand/v2"
 	"regexp"
 	"strings"
 	"time"
@@ -113,4 +115,47 @@ func retryableWrites(d *database) {
 	d.fail(`{times: 1}`, `failCommands: ["update"], closeConnection: true`)
 	d.expectError(d.sink("collection=c", "connection.uri="+d.uri+"&appName=connector&retryWrites=FALSE").TryPut(keyed(`|{_id: 1}`)), "connection")
 	d.expectError(d.sink("collection=c", "connection.uri="+d.uri+"&w=2").TryPut(keyed(`|{_id: 2}`)), "write concern is not satisfied")
+}
+
+// mixedChanges checks that upserts and deletes of several collections share requests, unless a collation could tell.
+func mixedChanges(d *database) {
+	const strategy = "document.id.strategy=ProvidedInKeyStrategy"
+	random, model := rand.New(rand.NewPCG(1, 2)), map[string]map[int]int{"a": {}, "b": {}}
+	var lines, topics []string
+	for n := range 2000 {
+		topic, id := []string{"a", "b"}[random.IntN(2)], random.IntN(100)
+		key := fmt.Sprintf([]string{`{_id: {k: %d}}|`, `{_id: {k: {$numberLong: "%d"}}}|`}[random.IntN(2)], id)
+		if topics = append(topics, topic); random.IntN(5) == 0 {
+			lines = append(lines, key)
+			delete(model[topic], id)
+		} else {
+			lines, model[topic][id] = append(lines, fmt.Sprintf("%s{n: %d}", key, n)), n
+		}
+	}
+	records := keyed(lines...)
+	for i := range records {
+		records[i].Topic = topics[i]
+	}
+	d.fail(`{skip: 4}`, `failCommands: ["update", "delete"], errorCode: 13`) // rejects the fifth request
+	err := d.sink(strategy, "delete.on.null.values=true").TryPut(records)
+	d.fail(`"off"`, "")
+	if err != nil {
+		d.Fatal(err)
+	}
+	for topic, want := range model {
+		got := map[int]int{}
+		for _, doc := range d.all(topic) {
+			got[int(doc.Get("_id", "k").Int())] = int(doc.Get("n").Int())
+		}
+		if !maps.Equal(got, want) {
+			d.Errorf("%s has %v, want %v", topic, got, want)
+		}
+	}
+
+	d.run(`{create: "loose", collation: {locale: "en", strength: 2}}`)
+	for collection, records := range map[string][]sdk.Record{"loose": keyed(`{_id: "a"}|{}`, `{_id: "A"}|`), "numbers": keyed(`{_id: 1.0}|{}`, `{_id: 1}|`)} {
+		if err := d.sink(strategy, "delete.on.null.values=true", "collection="+collection).TryPut(records); err != nil || len(d.all(collection)) > 0 {
+			d.Errorf("%s: a delete has passed the upsert of its document: %v", collection, err)
+		}
+	}
 }

@@ -30,6 +30,9 @@ type task struct {
 	mappings map[string]*mapping
 	applied  int64                          // the time of the oplog's end at the last Verify
 	changes  map[sdk.TopicPartition]receipt // the last change of each partition since then
+
+	plain      map[string]bool // the results of isPlain
+	plainSince time.Time
 }
 
 // step is a write of a record, or the reason why the record has no write.
@@ -51,6 +54,7 @@ func (t *task) Put(ctx context.Context, records []sdk.Record) error {
 	if err != nil {
 		return err
 	}
+	steps = arrange(steps, func(namespace string) bool { return t.isPlain(ctx, namespace) })
 	for len(steps) > 0 {
 		done, err := 1, steps[0].problem
 		if err != nil {
@@ -61,13 +65,14 @@ func (t *task) Put(ctx context.Context, records []sdk.Record) error {
 			done, err = t.send(ctx, steps[:t.batchLength(steps)])
 		}
 		if steps = steps[done:]; err != nil {
-			return sdk.Partly(steps[0].record, client.Classify(err))
+			return sdk.Partly(firstRecord(steps), client.Classify(err))
 		}
 	}
 	return nil
 }
 
 func (t *task) plan(records []sdk.Record) (steps []step, err error) {
+	steps = make([]step, 0, len(records))
 	now := t.Now()
 	for i := range records {
 		m := t.mappings[records[i].Topic]
