@@ -54,6 +54,20 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
+// TestRoundTripConstrained copies captured changes to tables that have a foreign key and a second unique index.
+func TestRoundTripConstrained(t *testing.T) {
+	peer.Heavy(t)
+	first, last := seedRange(t)
+	run := func(t *testing.T, engine *roundtrip.Engine, source roundtrip.Source) {
+		roundtrip.Test{
+			Binary: node.Binary(t), Engine: engine, Sources: []roundtrip.Source{source}, Sink: roundtrip.SQLSink(),
+			Constrained: true, First: first, Last: last, Timeout: *seedTimeout,
+		}.Run(t)
+	}
+	t.Run("postgres", func(t *testing.T) { run(t, roundtrip.Postgres(t), roundtrip.Capture()) })
+	t.Run("binlog", func(t *testing.T) { run(t, roundtrip.MySQL(t), roundtrip.Binlog()) })
+}
+
 // newLife returns a Life with the values of the flags.
 func newLife(t *testing.T) roundtrip.Life {
 	peer.Heavy(t)

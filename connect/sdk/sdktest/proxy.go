@@ -19,6 +19,7 @@ type Proxy struct {
 	target  int
 	frozen  bool
 	delay   time.Duration
+	trips   int
 	links   map[*link]bool
 }
 
@@ -26,6 +27,7 @@ type Proxy struct {
 type link struct {
 	client, server net.Conn
 	abandoned      bool
+	asked          bool // the client has sent data since the server last did
 }
 
 // NewProxy forwards connections to a port until the test ends.
@@ -81,6 +83,10 @@ func (p *Proxy) forward(l *link, from, to net.Conn) {
 		for p.links[l] && (p.frozen || l.abandoned) {
 			p.changed.Wait()
 		}
+		if n > 0 && from == l.client && !l.asked {
+			p.trips++
+		}
+		l.asked = from == l.client
 		delay := p.delay
 		p.mu.Unlock()
 		if from == l.server {
@@ -116,6 +122,14 @@ func (p *Proxy) Thaw() { p.update(func() { p.frozen = false }) }
 
 // Delay sets the time by which each response is delayed.
 func (p *Proxy) Delay(d time.Duration) { p.update(func() { p.delay = d }) }
+
+// RoundTrips returns how often a client has started to send after a response. A long pipeline can count
+// several times, because its first responses arrive while the client still sends.
+func (p *Proxy) RoundTrips() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.trips
+}
 
 // Cut closes the open connections.
 func (p *Proxy) Cut() {

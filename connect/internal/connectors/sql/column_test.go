@@ -75,10 +75,11 @@ func TestFlatNames(t *testing.T) {
 	values := map[string]string{"connection.url": "jdbc:sqlite:none"}
 	Sink().Adapt("io.debezium.connector.jdbc.JdbcSinkConnector", values)
 	config, _ := sdk.NewConfig(Sink().Config, values)
-	s := &sink{Task: &sdk.Task{Config: config}, dialect: sqlite()}
+	s := &sink{Task: &sdk.Task{Config: config}, dialect: sqlite(), options: optionsOf(config)}
 	for topic, want := range map[string]string{"shop.public.orders": "shop_public_orders", "public.orders": "public.orders", "orders": "orders"} {
-		if r, err := s.row(&sdk.Record{Topic: topic, Value: sdk.Data{Value: map[string]any{"id": int64(1)}}}); err != nil || r.table != want {
-			t.Errorf("%s is written to %v, %v", topic, r, err)
+		var r row
+		if _, err := s.fill(&r, &sdk.Record{Topic: topic, Value: sdk.Data{Value: map[string]any{"id": int64(1)}}}); err != nil || r.table != want {
+			t.Errorf("%s is written to %v, %v", topic, r.layout, err)
 		}
 	}
 }

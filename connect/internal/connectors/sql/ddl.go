@@ -92,6 +92,7 @@ func (s *sink) target(ctx context.Context, table string) (*target, error) {
 func (s *sink) alter(ctx context.Context, r *row, what, statement string, done func(*target) bool) (*target, error) {
 	_, failed := s.db.ExecContext(ctx, statement)
 	delete(s.tables, r.table)
+	s.epoch++
 	t, err := s.target(ctx, r.table)
 	switch {
 	case t != nil && done(t):

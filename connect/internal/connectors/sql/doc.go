@@ -5,7 +5,7 @@
 //
 // The sink guarantees at-least-once delivery. With insert.mode=upsert a redelivered row changes
 // nothing, so the result in the table is exactly-once. Each call to Put is one transaction. If a
-// row cannot be written, the sink writes the other rows individually and rejects that row. The
+// row cannot be written, the sink finds it with smaller transactions and rejects it. The
 // sink converts each value for the type of its column, and rejects a value that the column would
 // round or truncate.
 //

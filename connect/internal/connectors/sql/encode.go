@@ -8,7 +8,6 @@ import (
 	"math/big"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -38,26 +37,29 @@ func (e encoder) inexact(f *field, value any) error {
 	return fmt.Errorf("the type %s cannot hold %.60v exactly: change the type of the column, or set %s=true", f, fmt.Sprint(value), roundingKey)
 }
 
-// argument converts a value for a column. PostgreSQL receives only text and bytes, so that the
-// driver converts nothing.
+// argument converts a value for a column.
 func (e encoder) argument(f *field, s *sdk.Schema, value any) (any, error) {
+	if !f.list && isVerbatim(f, s, value) {
+		return value, nil
+	}
 	if list, ok := value.([]any); ok && f.list {
 		return e.array(f, s, list)
 	}
 	if text, ok := value.(string); ok && f.list { // sql-source reads an array as its text
 		return text, nil
 	}
-	out, err := e.scalar(f, s, value)
-	if err != nil || !e.numbered {
-		return out, err
-	}
-	switch v := out.(type) {
+	return e.scalar(f, s, value)
+}
+
+// isVerbatim reports whether a value needs no conversion. It spares the most common values an allocation.
+func isVerbatim(f *field, s *sdk.Schema, value any) bool {
+	switch v := value.(type) {
 	case int64:
-		return strconv.FormatInt(v, 10), nil
-	case bool:
-		return strconv.FormatBool(v), nil
+		return f.kind == integerKind
+	case string:
+		return f.kind == textKind && !f.padded && (f.length == 0 || len(v) <= f.length) && (s == nil || s.Name != debeziumZoned)
 	}
-	return out, nil
+	return false
 }
 
 func (e encoder) scalar(f *field, s *sdk.Schema, value any) (any, error) {
@@ -224,8 +226,10 @@ func (e encoder) bytes(f *field, s *sdk.Schema, b []byte) (any, error) {
 		return digits, nil
 	case f.kind == bytesKind && f.padded && len(b) < f.length:
 		return b, e.inexact(f, fmt.Sprint(len(b), " bytes"))
-	case f.kind == bytesKind || !e.numbered && f.kind != textKind || e.name == "sqlite":
+	case f.kind == bytesKind || e.name == "sqlite" || e.name == "mysql" && (f.kind == bitsKind || f.kind == geometryKind):
 		return b, nil
+	case e.name == "mysql" && f.kind != textKind: // the type JSON rejects a binary literal
+		return string(b), nil
 	case f.typeName == "uuid" && len(b) == 16:
 		return hex.EncodeToString(b), nil
 	case !utf8.Valid(b):

@@ -25,6 +25,16 @@ func isDuplicate(err error) bool {
 	return strings.HasSuffix(text, "(23505)") || strings.HasSuffix(text, "(1062)") || strings.Contains(text, "UNIQUE constraint failed")
 }
 
+// errConflict is the finding of verifyKeys that an upsert has replaced another row.
+var errConflict = errors.New("the row conflicts with another row in a unique index")
+
+// isConflict reports whether a row violates a unique index or a foreign key. Unlike other errors, that depends on the other rows.
+func isConflict(err error) bool {
+	text := err.Error() // as formatted by classify
+	endsWith := func(code string) bool { return strings.HasSuffix(text, code) }
+	return isDuplicate(err) || strings.HasPrefix(text, errConflict.Error()) || slices.ContainsFunc([]string{"(23503)", "(1451)", "(1452)"}, endsWith)
+}
+
 func isRowError(err error) bool {
 	var w rowError
 	return errors.As(err, &w)

@@ -52,6 +52,7 @@ func openMySQL(a *address, writes bool) (*sql.DB, error) {
 	config.User, config.Passwd, config.Net, config.DBName = a.user, a.password, "tcp", cmp.Or(a.take("database"), a.database)
 	config.Addr = net.JoinHostPort(host.Hostname(), cmp.Or(host.Port(), "3306"))
 	config.ClientFoundRows, config.MaxAllowedPacket, config.Logger = true, 0, &mysql.NopLogger{} // 0 selects the server's limit
+	config.MultiStatements, config.InterpolateParams = writes, writes                            // see runJoined
 	var err error
 	if config.Params, err = mysqlSession(a, writes); err != nil {
 		return nil, err

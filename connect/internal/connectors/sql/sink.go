@@ -97,18 +97,40 @@ func copyOf(c *sdk.Config, topic string) sdk.Copy {
 // statement that PostgreSQL and SQLite accept, and packetReserve is the space for its header.
 const statementBytes, packetMax, packetReserve = 16 << 20, 1_000_000_000, 64
 
+// options holds the properties that apply to each record.
+type options struct {
+	mode, keyMode, placeholder    string
+	keyFields, included, excluded []string
+	statementRowsMax              int
+	deletes, replacesNull         bool
+	bySource                      bool // the source block of a change event names the table
+	exactKeys                     bool // keys that only a collation treats as equal must not be merged
+}
+
+func optionsOf(c *sdk.Config) options {
+	return options{
+		mode: c.Lower("insert.mode"), keyMode: c.Lower("pk.mode"), placeholder: c.Text(unavailableKey),
+		keyFields: c.List("pk.fields"), included: c.List("fields.whitelist"), excluded: c.List("field.exclude.list"),
+		statementRowsMax: int(c.Number("batch.size")), deletes: c.Bool("delete.enabled"), replacesNull: c.Bool("replace.null.with.default"),
+		bySource: strings.Contains(c.Text(formatKey), sourcePrefix), exactKeys: c.Lower(collisionsKey) == "reject",
+	}
+}
+
 type sink struct {
 	*sdk.Task
 	*dialect
-	db          *sql.DB
-	encoder     encoder
-	placeholder string
-	packet      int                        // the server's limit for a statement; 0 until it is known
-	rowsMax     int                        // the limit for a transaction
-	tables      map[string]*target         // cleared after an error
-	spellings   map[string]string          // SQLite: the table names, keyed by their lower case
-	deleted     map[sdk.TopicPartition]any // the key of the previous record, if it was a delete event
-	warned      map[string]bool            // the columns that have received the placeholder
+	options
+	db                   *sql.DB
+	encoder              encoder
+	arena                arena
+	epoch                int                        // changes when the layouts must be resolved again
+	lastTopic, lastTable string                     // the last result of tableName
+	packet               int                        // the server's limit for a statement; 0 until it is known
+	rowsMax              int                        // the limit for a transaction
+	tables               map[string]*target         // cleared after an error
+	spellings            map[string]string          // SQLite: the table names, keyed by their lower case
+	deleted              map[sdk.TopicPartition]any // the key of the previous record, if it was a delete event
+	warned               map[string]bool            // the columns that have received the placeholder
 }
 
 func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
@@ -118,7 +140,7 @@ func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	}
 	db.SetMaxOpenConns(2)
 	return &sink{
-		Task: t, db: db, dialect: d, encoder: encoder{d, t.Config.Bool(roundingKey)}, placeholder: t.Config.Text(unavailableKey), rowsMax: math.MaxInt,
+		Task: t, db: db, dialect: d, encoder: encoder{d, t.Config.Bool(roundingKey)}, options: optionsOf(t.Config), rowsMax: math.MaxInt,
 		tables: map[string]*target{}, spellings: map[string]string{}, deleted: map[sdk.TopicPartition]any{}, warned: map[string]bool{},
 	}, nil
 }
@@ -126,8 +148,11 @@ func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 	maps.DeleteFunc(s.tables, func(_ string, t *target) bool { return s.Now().Sub(t.readAt) > targetAge })
 	rows := make([]*row, 0, len(records))
+	s.arena.rows = slices.Grow(s.arena.rows, len(records))[:len(records)]
+	defer s.arena.reset()
 	for i := range records {
-		r, err := s.row(&records[i])
+		r := &s.arena.rows[i]
+		writes, err := s.fill(r, &records[i])
 		if err != nil {
 			if err := s.Reject(ctx, records[i], err); err != nil {
 				if before := s.writeAll(ctx, rows); before != nil {
@@ -137,7 +162,7 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 			}
 			continue
 		}
-		if r != nil {
+		if writes {
 			r.index = i
 			rows = append(rows, r)
 		}
@@ -174,43 +199,59 @@ func (s *sink) writeAll(ctx context.Context, rows []*row) error {
 	return nil
 }
 
-// write writes rows in one transaction. If a row cannot be written, it writes each row in its own
-// transaction. It returns the number of rows before the row that failed.
-func (s *sink) write(ctx context.Context, rows []*row) (int, error) {
-	err := s.transact(ctx, rows)
-	if err == nil || sdk.IsRetriable(err) || ctx.Err() != nil {
-		return 0, err
-	}
-	s.forget() // a table may have been altered externally
-	for i, r := range rows {
-		if err := s.transact(ctx, []*row{r}); err != nil {
-			if isDuplicate(err) && s.Config.Lower("insert.mode") == "insert" {
-				there, unknown := s.repeated(ctx, r)
-				if there {
-					continue
-				}
-				if sdk.IsRetriable(unknown) || unknown != nil && ctx.Err() != nil {
-					return i, unknown
-				}
+// write writes rows in one transaction. If that fails, it finds the rows that cannot be written with
+// smaller transactions. It returns the number of rows before the row that failed.
+func (s *sink) write(ctx context.Context, rows []*row) (written int, err error) {
+	for n, whole := len(rows), true; written < len(rows); whole = false {
+		part := rows[written:min(written+n, len(rows))]
+		err := s.transact(ctx, part, allChanges)
+		if err != nil && whole && s.mode == "upsert" && len(part) > 1 && isConflict(err) {
+			err = s.transact(ctx, part, lastChanges)
+		}
+		switch {
+		case err == nil:
+			written, n = written+len(part), 2*len(part)
+		case sdk.IsRetriable(err) || ctx.Err() != nil:
+			return written, err
+		case whole:
+			s.forget() // a table may have been altered externally
+			fallthrough
+		case len(part) > 1:
+			n = max(len(part)/4, 1)
+		default:
+			if err := s.reject(ctx, part[0], err); err != nil {
+				return written, err
 			}
-			if !isRowError(err) || ctx.Err() != nil {
-				return i, err
-			}
-			if err := s.Reject(ctx, *r.record, s.withWidening(r, err)); err != nil {
-				return i, err
-			}
+			written, n = written+1, 1
 		}
 	}
-	return len(rows), nil
+	return written, nil
+}
+
+// reject handles the error of a transaction with one row. It returns nil if the sink can continue.
+func (s *sink) reject(ctx context.Context, r *row, err error) error {
+	if isDuplicate(err) && s.mode == "insert" {
+		there, unknown := s.repeated(ctx, r)
+		if there {
+			return nil
+		}
+		if sdk.IsRetriable(unknown) || unknown != nil && ctx.Err() != nil {
+			return unknown
+		}
+	}
+	if !isRowError(err) {
+		return err
+	}
+	return s.Reject(ctx, *r.record, s.withWidening(r, err))
 }
 
 // transact writes rows in one transaction, within query.timeout.ms. It adapts rowsMax to that time,
 // because a slow database would otherwise fail the same transaction indefinitely.
-func (s *sink) transact(ctx context.Context, rows []*row) error {
+func (s *sink) transact(ctx context.Context, rows []*row, extent extent) error {
 	began, timeout := s.Now(), s.Config.Millis(timeoutKey)
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := s.commit(limited, rows)
+	err := s.commit(limited, rows, extent)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		s.rowsMax = max(len(rows)/4, 1)
 		return sdk.Retriable(fmt.Errorf("the database did not complete the transaction within %s", timeoutKey))
@@ -226,32 +267,28 @@ func (s *sink) transact(ctx context.Context, rows []*row) error {
 	return err
 }
 
-func (s *sink) commit(ctx context.Context, rows []*row) error {
+func (s *sink) commit(ctx context.Context, rows []*row, extent extent) error {
 	if err := s.readPacket(ctx); err != nil {
 		return err
 	}
+	s.epoch++
+	clear(s.arena.cells)
+	s.arena.cells = s.arena.cells[:0]
+	bound := make([]*row, 0, len(rows))
 	for _, r := range rows {
-		t, err := s.prepare(ctx, r)
+		err := s.resolve(ctx, r)
 		if err == nil {
-			err = s.bind(r, t)
+			err = s.bind(r)
 		}
 		if err != nil {
 			return err
 		}
-	}
-	tx, err := s.db.BeginTx(ctx, nil)
-	if err != nil {
-		return classify(err)
-	}
-	for len(rows) > 0 {
-		n := s.batchSize(rows)
-		if err := s.execute(ctx, tx, rows[:n]); err != nil {
-			_ = tx.Rollback() // the first error takes precedence
-			return s.withGrant(ctx, s.db, s.Config, rows[0].table, err)
+		if r.target != nil { // otherwise the row deletes from a table that is yet to be created
+			bound = append(bound, r)
 		}
-		rows = rows[n:]
 	}
-	return classify(tx.Commit())
+	// If several rows fail, write repeats the failing row alone, so the first table is the one to explain.
+	return s.withGrant(ctx, s.db, s.Config, rows[0].table, s.runSteps(ctx, s.plan(bound, extent)))
 }
 
 // readPacket determines the server's limit for a statement. MariaDB and MySQL close the connection

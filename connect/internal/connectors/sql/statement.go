@@ -2,9 +2,9 @@ package sql
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -22,6 +22,23 @@ func (b *statement) bind(arg any) string {
 	}
 	b.args = append(b.args, arg)
 	return b.parameter(len(b.args))
+}
+
+// appendArgs adds the arguments of cells, and appends their placeholders.
+func (b *statement) appendArgs(cells []cell) {
+	var digits [20]byte
+	for i, c := range cells {
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		if _, isAmount := c.arg.(amount); isAmount || !b.numbered {
+			b.WriteString(b.bind(c.arg))
+			continue
+		}
+		b.args = append(b.args, c.arg) // the result of bind would be an allocation for each cell
+		b.WriteByte('$')
+		b.Write(strconv.AppendInt(digits[:0], int64(len(b.args)), 10))
+	}
 }
 
 // match appends the condition that columns hold the given arguments. If exact is set, strings that
@@ -65,188 +82,229 @@ func (b *statement) match(cells []cell, exact bool) {
 
 func isText(arg any) bool { _, ok := arg.(string); return ok }
 
-// run executes the statement and returns the number of rows that it matched.
-func (b *statement) run(ctx context.Context, tx *sql.Tx) (int64, error) {
-	result, err := tx.ExecContext(ctx, b.String(), b.args...)
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected()
+func (b *statement) step(check func(rows int64) error) step {
+	return step{text: b.String(), args: b.args, check: check}
+}
+
+func (b *statement) count(check func(rows int64) error) step {
+	return step{text: b.String(), args: b.args, counts: true, check: check}
 }
 
 // collisionsKey is the property that allows the sink to merge rows whose keys the table treats as
 // equal.
 const collisionsKey = "key.collisions"
 
-func (s *sink) exactKeys() bool { return s.Config.Lower(collisionsKey) == "reject" }
-
 // batchSize returns the number of leading rows that one statement can write.
 func (s *sink) batchSize(rows []*row) int {
-	first, most := rows[0], int(s.Config.Number("batch.size"))
-	n, size := 1, first.size
-	for ; n < len(rows) && n < most && first.fits(rows[n]) && (n+1)*len(first.cells) <= s.parameters; n++ {
-		if size += rows[n].size; size > min(statementBytes, s.packet/2) {
-			break
-		}
+	first := rows[0]
+	switch {
+	case first.deletes && (!first.target.independent || len(first.keys) != 1): // DELETE does not define the order of its rows
+		return 1
+	case !first.deletes && (s.mode == "update" || first.unavailable > 0):
+		return 1
 	}
-	return n
+	size := 0
+	for n, r := range rows {
+		size += r.size
+		// PostgreSQL lets a statement affect a row only once, and a repeated key could deceive verifyKeys.
+		repeats := r.previous != nil && r.previous.opener == first
+		full := n == s.statementRowsMax || (n+1)*len(first.cells) > s.parameters || size > min(statementBytes, s.packet/2)
+		if n > 0 && (full || repeats || !first.fits(r)) || r.deletes && mayHaveAlias(r) {
+			return max(n, 1)
+		}
+		r.opener = first
+	}
+	return len(rows)
 }
 
-// execute writes rows for which fits is true.
-func (s *sink) execute(ctx context.Context, tx *sql.Tx, rows []*row) error {
-	first, mode := rows[0], s.Config.Lower("insert.mode")
-	if first.target == nil {
-		return nil
-	}
-	if len(first.keys) > 0 && (mode == "upsert" || first.deletes) {
-		rows = lastOfEachKey(rows)
-	}
-	if !first.deletes && mode != "update" && (mode == "insert" || first.unavailable == 0) {
-		return s.insert(ctx, tx, rows, mode == "upsert")
-	}
-	for _, r := range rows {
-		matched, err := s.change(ctx, tx, r)
+// plan returns the statements that write rows.
+func (s *sink) plan(rows []*row, extent extent) (steps []step) {
+	for rows = s.arrange(rows, extent); len(rows) > 0; {
+		r, n := rows[0], s.batchSize(rows)
 		switch {
-		case err != nil:
-			return err
-		case matched > 0 || r.deletes:
-		case mode == "update":
-			r.skipped = "insert.mode=update, and the table has no row with the record's key"
+		case r.deletes:
+			steps = append(steps, s.delete(rows[:n]))
+		case s.mode == "update":
+			steps = append(steps, s.update(r))
+		case s.mode == "insert":
+			steps = append(steps, s.insert(rows[:n]))
+		case r.unavailable > 0:
+			steps = s.verifyKeys(append(steps, s.update(r), s.insert(rows[:n])), rows[:n])
 		default:
-			if err := s.insert(ctx, tx, []*row{r}, true); err != nil {
-				return err
-			}
+			steps = s.verifyKeys(append(steps, s.insert(rows[:n])), rows[:n])
 		}
+		rows = rows[n:]
 	}
-	return nil
+	return steps
 }
 
-// lastOfEachKey removes the rows that a later row replaces. A statement may affect a row only once.
-func lastOfEachKey(rows []*row) []*row {
-	last := make(map[string]*row, len(rows))
-	keys := make([]string, len(rows))
-	for i, r := range rows {
-		for _, c := range r.cells[:len(r.keys)] {
-			keys[i] += fmt.Sprintf("%#v,", c.arg)
+// insert inserts or upserts rows. An upsert with unavailable values has no effect if its row exists.
+func (s *sink) insert(rows []*row) step {
+	first := rows[0]
+	b := statement{dialect: s.dialect, args: make([]any, 0, len(rows)*len(first.cells))}
+	head, tail := s.insertClauses(first)
+	b.Grow(len(head) + cap(b.args)*len("$10000,") + len(rows)*len("()") + len(tail))
+	b.WriteString(head)
+	if s.mode == "upsert" && first.unavailable > 0 {
+		b.WriteString("SELECT ")
+		b.appendArgs(first.cells)
+		if s.name == "mysql" {
+			b.WriteString(" FROM DUAL")
 		}
-		last[keys[i]] = r
-	}
-	kept := make([]*row, 0, len(last))
-	for i, r := range rows {
-		if last[keys[i]] == r {
-			kept = append(kept, r)
-		}
-	}
-	return kept
-}
-
-func (s *sink) insert(ctx context.Context, tx *sql.Tx, rows []*row, upsert bool) error {
-	first, b := rows[0], statement{dialect: s.dialect}
-	var columns []string
-	for _, c := range first.cells {
-		columns = append(columns, c.name)
-		if c.unavailable && !s.warned[first.table+"."+c.name] {
-			s.warned[first.table+"."+c.name] = true
-			s.Logger.Warn("a new row has the placeholder for a value that the source did not send: set REPLICA IDENTITY FULL on the source table", "table", first.table, "column", c.name)
-		}
-	}
-	fmt.Fprintf(&b, "INSERT INTO %s (%s) ", s.table(first.table), s.names(columns))
-	if first.target.identity {
-		b.WriteString("OVERRIDING SYSTEM VALUE ")
-	}
-	b.WriteString("VALUES ")
-	for i, r := range rows {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		b.WriteByte('(')
-		for j, c := range r.cells {
-			if j > 0 {
+		b.WriteString(" WHERE NOT EXISTS (SELECT 1 FROM " + first.quoted + " WHERE ")
+		b.match(first.cells[:len(first.keys)], s.exactKeys)
+		b.WriteString(")")
+	} else {
+		b.WriteString("VALUES ")
+		for i, r := range rows {
+			if i > 0 {
 				b.WriteByte(',')
 			}
-			b.WriteString(b.bind(c.arg))
+			b.WriteByte('(')
+			b.appendArgs(r.cells)
+			b.WriteByte(')')
 		}
-		b.WriteByte(')')
 	}
-	if upsert {
-		b.WriteString(s.upsert(s.dialect, columns[:len(first.keys)], columns[len(first.keys):]))
+	b.WriteString(tail)
+	if first.unavailable == 0 {
+		return b.step(nil)
 	}
-	if _, err := b.run(ctx, tx); err != nil || !upsert {
-		return err
+	return b.step(func(inserted int64) error {
+		for _, c := range first.cells {
+			if inserted > 0 && c.unavailable && !s.warned[first.table+"."+c.name] {
+				s.warned[first.table+"."+c.name] = true
+				s.Logger.Warn("a new row has the placeholder for a value that the source did not send: set REPLICA IDENTITY FULL on the source table", "table", first.table, "column", c.name)
+			}
+		}
+		return nil
+	})
+}
+
+// insertClauses returns the text before and after the values of an INSERT statement.
+func (s *sink) insertClauses(r *row) (head, tail string) {
+	if r.head != "" {
+		return r.head, r.tail
 	}
-	return s.verifyKeys(ctx, tx, rows)
+	var columns []string
+	for _, c := range r.cells {
+		columns = append(columns, c.name)
+	}
+	r.head, r.tail = fmt.Sprintf("INSERT INTO %s (%s) ", r.quoted, s.names(columns)), ""
+	if r.target.identity {
+		r.head += "OVERRIDING SYSTEM VALUE "
+	}
+	if s.mode == "upsert" {
+		r.tail = s.upsert(s.dialect, columns[:len(r.keys)], columns[len(r.keys):])
+	}
+	return r.head, r.tail
 }
 
 // verifiedRows is the number of rows per query of verifyKeys. SQLite limits the depth of conditions.
 const verifiedRows = 200
 
-// verifyKeys returns an error if an upsert has replaced a row that has a different key. That happens
+// hasLooseKey reports whether the table could merge different keys, although the configuration forbids it.
+func (s *sink) hasLooseKey(r *row) bool {
+	return s.exactKeys && slices.ContainsFunc(r.cells[:len(r.keys)], func(c cell) bool { return c.loose })
+}
+
+func (s *sink) verifiesKeys(r *row) bool { return s.hasLooseKey(r) || len(r.target.unique) > 1 }
+
+// verifyKeys appends steps that fail if an upsert has replaced a row that has a different key. That happens
 // if a collation treats the keys as equal, or in MariaDB and MySQL if another unique index matches.
-func (s *sink) verifyKeys(ctx context.Context, tx *sql.Tx, rows []*row) error {
+func (s *sink) verifyKeys(steps []step, rows []*row) []step {
 	first := rows[0]
-	loose := s.exactKeys() && slices.ContainsFunc(first.cells[:len(first.keys)], func(c cell) bool { return c.loose })
-	if !loose && len(first.target.unique) < 2 {
-		return nil
+	if !s.verifiesKeys(first) {
+		return steps
 	}
+	loose := s.hasLooseKey(first)
 	for chunk := range slices.Chunk(rows, verifiedRows) {
 		b := statement{dialect: s.dialect}
-		b.WriteString("SELECT COUNT(*) FROM " + s.table(first.table) + " WHERE 1=0")
+		b.WriteString("SELECT COUNT(*) FROM " + first.quoted + " WHERE 1=0")
 		for _, r := range chunk {
 			b.WriteString(" OR ")
 			b.match(r.cells[:len(r.keys)], loose)
 		}
-		var found int
-		switch err := tx.QueryRowContext(ctx, b.String(), b.args...).Scan(&found); {
-		case err != nil:
-			return err
-		case found >= len(chunk):
-		case loose:
-			return rowError{fmt.Errorf("the row would replace a row of table %s that has a different key: give the key columns a binary collation, or set %s=merge", first.table, collisionsKey)}
-		default:
-			return rowError{fmt.Errorf("the row conflicts with another row in a unique index of table %s", first.table)}
-		}
+		steps = append(steps, b.count(func(found int64) error {
+			switch {
+			case found >= int64(len(chunk)):
+				return nil
+			case loose:
+				return rowError{fmt.Errorf("the row would replace a row of table %s that has a different key: give the key columns a binary collation, or set %s=merge", first.table, collisionsKey)}
+			}
+			return rowError{fmt.Errorf("%w of table %s", errConflict, first.table)}
+		}))
 	}
-	return nil
+	return steps
 }
 
-// change updates or deletes the rows with a key, and returns their number. An update retains the
-// columns whose values are unavailable.
-func (s *sink) change(ctx context.Context, tx *sql.Tx, r *row) (int64, error) {
-	b, keys := statement{dialect: s.dialect}, r.cells[:len(r.keys)]
-	var set []string
-	for _, c := range r.cells[len(keys):] {
-		if !c.unavailable {
-			set = append(set, s.identifier(c.name)+"="+b.bind(c.arg))
-		}
-	}
+func (s *sink) delete(rows []*row) step {
+	first, b := rows[0], statement{dialect: s.dialect}
+	b.WriteString("DELETE FROM " + first.quoted)
 	switch {
-	case r.deletes:
-		b.WriteString("DELETE FROM " + s.table(r.table))
-	case set == nil: // the statement only counts the row
-		name := s.identifier(r.cells[len(r.cells)-1].name)
-		b.WriteString("UPDATE " + s.table(r.table) + " SET " + name + "=" + name)
-	default:
-		b.WriteString("UPDATE " + s.table(r.table) + " SET " + strings.Join(set, ","))
-	}
-	if len(keys) > 0 { // a truncate event has no key
+	case len(first.keys) == 0: // a truncate event
+	case len(rows) == 1:
 		b.WriteString(" WHERE ")
-		b.match(keys, s.exactKeys())
+		b.match(first.cells, s.exactKeys)
+	default:
+		b.WriteString(" WHERE " + s.identifier(first.cells[0].name) + " IN (")
+		for i, r := range rows {
+			if i > 0 {
+				b.WriteByte(',')
+			}
+			b.appendArgs(r.cells)
+		}
+		b.WriteByte(')')
 	}
-	return b.run(ctx, tx)
+	return b.step(nil)
+}
+
+// update updates the rows with a key. It retains the columns whose values are unavailable.
+func (s *sink) update(r *row) step {
+	b, keys := statement{dialect: s.dialect}, r.cells[:len(r.keys)]
+	b.WriteString("UPDATE " + r.quoted + " SET ")
+	for i, c := range r.cells {
+		if i < len(keys) || c.unavailable {
+			continue
+		}
+		if len(b.args) > 0 {
+			b.WriteByte(',')
+		}
+		b.WriteString(s.identifier(c.name) + "=")
+		b.appendArgs(r.cells[i : i+1])
+	}
+	if len(b.args) == 0 { // the statement only counts the row
+		name := s.identifier(r.cells[len(r.cells)-1].name)
+		b.WriteString(name + "=" + name)
+	}
+	if len(keys) > 0 {
+		b.WriteString(" WHERE ")
+		b.match(keys, s.exactKeys)
+	}
+	if s.mode != "update" {
+		return b.step(nil)
+	}
+	return b.step(func(matched int64) error {
+		if matched == 0 {
+			r.skipped = "insert.mode=update, and the table has no row with the record's key"
+		}
+		return nil
+	})
 }
 
 // repeated reports whether a row with a duplicate key already exists with the same values. This
 // happens if the worker crashed after writing the row but before storing its offset. A different
 // row with the same key is not a repetition. repeated may fail if a column's type cannot be
 // compared.
-func (s *sink) repeated(ctx context.Context, r *row) (bool, error) {
+func (s *sink) repeated(ctx context.Context, r *row) (there bool, err error) {
 	if len(r.cells) == 0 {
 		return false, nil
 	}
 	b := statement{dialect: s.dialect}
-	b.WriteString("SELECT COUNT(*) FROM " + s.table(r.table) + " WHERE ")
+	b.WriteString("SELECT COUNT(*) FROM " + r.quoted + " WHERE ")
 	b.match(r.cells, true)
-	var there int
-	err := s.db.QueryRowContext(ctx, b.String(), b.args...).Scan(&there)
-	return err == nil && there > 0, classify(err)
+	err = s.runSteps(ctx, []step{b.count(func(rows int64) error {
+		there = rows > 0
+		return nil
+	})})
+	return err == nil && there, classify(err)
 }

@@ -16,6 +16,9 @@ import (
 // TimeColumn increases with each statement.
 const RowColumn, TimeColumn = "n", "changed"
 
+// parentColumn holds the RowColumn of another row, or NULL. Only the tables of a constrained case have it.
+const parentColumn = "parent"
+
 // Case is the part of a seed that connectors see.
 type Case struct {
 	Engine *Engine
@@ -38,6 +41,11 @@ type Case struct {
 	AppendOnly bool
 	// NaN reports whether decimal columns may hold NaN.
 	NaN bool
+
+	// constrained means that the copies have a foreign key and a second unique index, which only the order of the changes satisfies.
+	constrained bool
+	// streaming means that the snapshot is complete. A snapshot has no order, so until then no row has a parent.
+	streaming bool
 
 	source    Source
 	lane      int
@@ -106,6 +114,22 @@ func newCase(e *Engine, sources []Source, seed uint64, lane int) *Case {
 		c.Tables = append(c.Tables, t)
 	}
 	return c
+}
+
+// constrain adds parentColumn to the tables.
+func (c *Case) constrain() {
+	c.constrained, c.ordinary = true, true
+	for _, t := range c.Tables {
+		t.Columns = slices.Insert(t.Columns, t.Keys+2, Column{parentColumn, c.Engine.row.name, false, &c.Engine.row})
+	}
+}
+
+// orphan returns the statements that must precede the deletion of a row.
+func (c *Case) orphan(t *Table, row int) []string {
+	if !c.constrained {
+		return nil
+	}
+	return []string{fmt.Sprintf("UPDATE %[1]s SET %[2]s = NULL WHERE %[2]s = %[3]d", t.Name, parentColumn, row)}
 }
 
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
@@ -188,7 +212,7 @@ func (c *Case) definitions(t *Table, constraints bool) (columns, keys string) {
 		text := c.Engine.Quote(column.Name) + " " + column.Type
 		if column.required && constraints {
 			text += " NOT NULL"
-		} else if constraints && c.Random.IntN(3) == 0 && !column.kind.large { // a default must not replace NULL
+		} else if constraints && column.Name != parentColumn && c.Random.IntN(3) == 0 && !column.kind.large { // a default must not replace NULL
 			text += " DEFAULT " + c.Engine.constant(c.literal(column))
 		}
 		if all = append(all, text); i < t.Keys {
@@ -220,7 +244,9 @@ func (c *Case) value(t *Table, i, row int) string {
 		return fmt.Sprint(row)
 	case column.Name == TimeColumn:
 		return time.Date(2020, 1, 1, 0, 0, c.ticks, 0, time.UTC).Format("'2006-01-02 15:04:05'")
-	case !column.required && c.Random.IntN(5) == 0:
+	case column.Name == parentColumn && c.streaming && len(t.live) > 0:
+		return fmt.Sprint(pick(c.Random, t.live))
+	case column.Name == parentColumn || !column.required && c.Random.IntN(5) == 0:
 		return "NULL"
 	default:
 		return c.literal(column)
@@ -272,6 +298,9 @@ func (c *Case) write(ctx context.Context) error {
 			continue
 		}
 		i := c.Random.IntN(len(t.live))
+		if n <= 4 { // a change of the key is a delete and an insert
+			statements = append(statements, c.orphan(t, t.live[i])...)
+		}
 		if n < 4 && c.Changes {
 			statements = append(statements, fmt.Sprintf("DELETE FROM %s WHERE %s = %d", t.Name, RowColumn, t.live[i]))
 			t.live = slices.Delete(t.live, i, i+1)
@@ -286,6 +315,9 @@ func (c *Case) write(ctx context.Context) error {
 func (c *Case) alter(ctx context.Context) error {
 	t := pick(c.Random, c.Tables)
 	first := t.Keys + 2 // after RowColumn and TimeColumn
+	if c.constrained {
+		first++
+	}
 	alter := "ALTER TABLE " + t.Name
 	if n := c.Random.IntN(4); n < 2 && len(t.Columns) > first {
 		i := first + c.Random.IntN(len(t.Columns)-first)

@@ -48,6 +48,9 @@ type Test struct {
 	// Sources lists the connectors of which each seed draws one.
 	Sources []Source
 	Sink    Sink
+	// Constrained gives the tables of SQLSink a foreign key and a second unique index. The worker is then never killed,
+	// because a repeated change can violate them.
+	Constrained bool
 	// First and Last are the range of seeds.
 	First, Last uint64
 	// Timeout is how long a difference may remain unchanged. The default is two minutes.
@@ -63,6 +66,9 @@ func (test Test) Run(t *testing.T) {
 	cluster := startCluster(t, test.Binary)
 	runSeeds(t, test.First, test.Last, lanes, func(t *testing.T, seed uint64, lane int) {
 		c := newCase(test.Engine, test.Sources, seed, lane)
+		if test.Constrained {
+			c.constrain()
+		}
 		r := &run{Test: test, Case: c, cluster: cluster, t: t, dir: t.TempDir()}
 		if err := r.play(t.Context()); err != nil {
 			t.Errorf("%v\n%s\nworker log:\n%s", err, strings.Join(*c.history, "\n"), r.worker.tail())
@@ -150,9 +156,10 @@ func (r *run) play(ctx context.Context) (err error) {
 	for step := range 8 + r.Random.IntN(16) {
 		var err error
 		switch n := r.Random.IntN(12); {
-		case step == 0 && n < 8, n == 0: // otherwise the writes overlap with the snapshot
+		case step == 0 && (n < 8 || r.constrained), n == 0: // otherwise the writes overlap with the snapshot
 			err = r.settle(ctx)
-		case n == 1 && kills < 2:
+			r.streaming = true
+		case n == 1 && kills < 2 && !r.constrained:
 			kills++
 			// The delay varies the point at which the kill hits the worker. No result depends on it.
 			time.Sleep(time.Duration(r.Random.IntN(100)) * time.Millisecond)

@@ -1,0 +1,216 @@
+package sql_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	sqlconnect "github.com/moldau/moldau/connect/internal/connectors/sql"
+	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/connect/sdk/sdktest"
+)
+
+const unavailable = "__debezium_unavailable_value"
+
+// changeLog builds the records of a topic. A nil value is a tombstone.
+type changeLog []sdk.Record
+
+func (l *changeLog) add(topic string, id any, value map[string]any) {
+	r := sdktest.Records(topic, sdk.Data{})[0]
+	r.Offset, r.Key = int64(len(*l)), sdk.Data{Value: map[string]any{"id": id}}
+	if value != nil {
+		r.Value.Value = value
+	}
+	*l = append(*l, r)
+}
+
+// putWithin writes records in one Put, and fails if that takes more than tripsMax round trips.
+func (d *database) putWithin(t *testing.T, records []sdk.Record, tripsMax int, more ...string) *sdktest.Bench {
+	t.Helper()
+	keys := d.with(append([]string{"insert.mode", "upsert", "pk.mode", "record_key", "delete.enabled", "true"}, more...)...)
+	trips := func() int { return 0 }
+	if d.server != nil {
+		proxy := sdktest.NewProxy(t, d.server.Port)
+		keys["connection.url"] = strings.Replace(keys["connection.url"], fmt.Sprint(":", d.server.Port), fmt.Sprint(":", proxy.Port), 1)
+		trips = proxy.RoundTrips
+	}
+	b := sdktest.New(t, sqlconnect.Sink(), keys)
+	before := trips()
+	if err := b.TryPut(records); err != nil {
+		t.Fatal(err)
+	}
+	if n := trips() - before; n > tripsMax {
+		t.Errorf("%d records took %d round trips, want at most %d", len(records), n, tripsMax)
+	}
+	return b
+}
+
+// TestChangesShareRoundTrips compares random changes of two tables with a model.
+func TestChangesShareRoundTrips(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		for _, mode := range []string{"upsert", "update"} {
+			random, tables := rand.New(rand.NewPCG(1, 2)), []string{mode + "_a", mode + "_b"}
+			model, skipped := map[string]map[int64]string{}, 0
+			for _, table := range tables {
+				db.do(t, "CREATE TABLE "+table+" (id BIGINT PRIMARY KEY, n BIGINT NOT NULL, body TEXT)")
+				model[table] = map[int64]string{}
+				for id := range int64(150) {
+					db.do(t, fmt.Sprintf("INSERT INTO %s VALUES (%d, -1, 'old')", table, id))
+					model[table][id] = "-1|old"
+				}
+			}
+			var log changeLog
+			for n := range int64(2000) {
+				table, id := tables[n/500%2], random.Int64N(200)
+				if n >= 1800 {
+					table = tables[n%2]
+				}
+				old, exists := model[table][id]
+				sent := fmt.Sprint(`it's \?;`, n)
+				stored := sent
+				switch random.IntN(5) {
+				case 0:
+					log.add(table, id, nil)
+					delete(model[table], id)
+					continue
+				case 1:
+					sent, stored = unavailable, unavailable
+					if exists {
+						_, stored, _ = strings.Cut(old, "|")
+					}
+				}
+				log.add(table, id, map[string]any{"n": n, "body": sent})
+				if exists || mode == "upsert" {
+					model[table][id] = fmt.Sprint(n, "|", stored)
+				} else {
+					skipped++
+				}
+			}
+			b := db.putWithin(t, log, 150, "insert.mode", mode)
+			if len(b.Rejected) > 0 || len(b.Skipped()) != skipped {
+				t.Errorf("%s: rejected %v, and skipped %d instead of %d", mode, b.Rejected, len(b.Skipped()), skipped)
+			}
+			for _, table := range tables {
+				var want []string
+				for _, id := range slices.Sorted(maps.Keys(model[table])) {
+					want = append(want, fmt.Sprint(id, "|", model[table][id], "|"))
+				}
+				if got := db.rows(t, "SELECT id, n, body FROM "+table+" ORDER BY id"); got != strings.Join(want, "\n") {
+					t.Errorf("%s has\n%s\nwant\n%s", table, got, strings.Join(want, "\n"))
+				}
+			}
+		}
+	})
+}
+
+// TestDependentRows writes changes that are valid only in their order, and only if none is omitted.
+func TestDependentRows(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.do(t, "CREATE TABLE seats (id BIGINT PRIMARY KEY, seat BIGINT UNIQUE)")
+		db.do(t, "CREATE TABLE staff (id BIGINT PRIMARY KEY, boss BIGINT, FOREIGN KEY (boss) REFERENCES staff (id))")
+		var log changeLog
+		for id := int64(0); id < 300; id += 3 {
+			for _, c := range [][2]int64{{0, 0}, {1, 1}, {0, 2}, {1, 0}, {0, 1}} { // two rows swap their seats
+				log.add("seats", id+c[0], map[string]any{"seat": id + c[1]})
+			}
+		}
+		for id := int64(0); id < 300; id += 3 {
+			log.add("staff", id, map[string]any{"boss": id})
+			log.add("staff", id+1, map[string]any{"boss": id})
+			log.add("staff", id+2, map[string]any{"boss": id + 1})
+			log.add("staff", id+2, map[string]any{"boss": id})
+			log.add("staff", id+1, nil)
+		}
+		b := db.putWithin(t, log, 150)
+		got := db.rows(t, "SELECT COUNT(*) FROM seats WHERE seat = id + 1 - 2 * (id % 3) UNION ALL SELECT COUNT(*) FROM staff WHERE boss = id - id % 3")
+		if got != "200|\n200|" || len(b.Rejected) > 0 {
+			t.Errorf("got %s, rejected %v", got, b.Rejected)
+		}
+	})
+}
+
+// TestRepeatedChanges delivers changes again whose older values conflict with the rows of the table.
+func TestRepeatedChanges(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.do(t, "CREATE TABLE desks (id BIGINT PRIMARY KEY, desk BIGINT UNIQUE)")
+		var log changeLog
+		log.add("desks", int64(1), map[string]any{"desk": int64(7)})
+		log.add("desks", int64(1), nil)
+		log.add("desks", int64(2), map[string]any{"desk": int64(7)})
+		for range 2 {
+			b := db.putWithin(t, log, 150)
+			if got := db.rows(t, "SELECT id, desk FROM desks"); got != "2|7|" || len(b.Rejected) > 0 {
+				t.Errorf("got %s, rejected %v", got, b.Rejected)
+			}
+		}
+	})
+}
+
+// TestTriggerOrder checks that a trigger sees every change, in the order of the records.
+func TestTriggerOrder(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.do(t, "CREATE TABLE watched (id BIGINT PRIMARY KEY, n BIGINT)")
+		db.do(t, "CREATE TABLE audit (at "+map[string]string{"postgresql": "SERIAL", "mariadb": "SERIAL", "sqlite": "INTEGER"}[db.name]+" PRIMARY KEY, n BIGINT)")
+		for event, value := range map[string]string{"INSERT": "NEW.n", "UPDATE": "NEW.n", "DELETE": "-OLD.n"} {
+			body := "BEGIN INSERT INTO audit (n) VALUES (" + value + "); END"
+			if db.name == "postgresql" {
+				db.do(t, "CREATE FUNCTION on_"+event+"() RETURNS trigger LANGUAGE plpgsql AS $$"+strings.Replace(body, "END", "RETURN NULL; END", 1)+"$$")
+				body = "EXECUTE FUNCTION on_" + event + "()"
+			}
+			db.do(t, "CREATE TRIGGER on_"+event+" AFTER "+event+" ON watched FOR EACH ROW "+body)
+		}
+		var log changeLog
+		for n, id := range []int64{1, 2, 3, 1, 1} {
+			log.add("watched", id, map[string]any{"n": int64(n + 1)})
+		}
+		for _, id := range []int64{1, 3, 2} {
+			log.add("watched", id, nil)
+		}
+		db.putWithin(t, log, 150)
+		if got := strings.ReplaceAll(db.rows(t, "SELECT n FROM audit ORDER BY at"), "\n", ""); got != "1|2|3|4|5|-5|-3|-2|" {
+			t.Errorf("the trigger saw %s", got)
+		}
+	})
+}
+
+// TestKeyAliases checks that a delete does not pass an upsert whose key is the same in another notation.
+func TestKeyAliases(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.do(t, "CREATE TABLE prices (id DECIMAL(6,2) PRIMARY KEY, n BIGINT)")
+		var log changeLog
+		log.add("prices", "1.5", map[string]any{"n": int64(1)})
+		log.add("prices", "1.50", nil)
+		db.putWithin(t, log, 150)
+		if got := db.rows(t, "SELECT id FROM prices"); got != "" {
+			t.Errorf("the table has %s", got)
+		}
+	})
+}
+
+// TestRejectionInPipeline checks that only the failing records are rejected, and that they are found quickly.
+func TestRejectionInPipeline(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.do(t, "CREATE TABLE checked (id BIGINT PRIMARY KEY, n BIGINT CHECK (n <> 701 AND n <> 1999), body TEXT)")
+		var log changeLog
+		for n := range int64(2000) {
+			switch n % 5 {
+			case 0:
+				log.add("checked", n-1, nil)
+			case 2:
+				log.add("checked", n, map[string]any{"n": n, "body": unavailable})
+			default:
+				log.add("checked", n, map[string]any{"n": n, "body": ""})
+			}
+		}
+		b := db.putWithin(t, log, 400)
+		if len(b.Rejected) != 2 || !strings.HasPrefix(b.Rejected[0].Error(), "record 701:") || !strings.HasPrefix(b.Rejected[1].Error(), "record 1999:") {
+			t.Errorf("rejected %v", b.Rejected)
+		}
+		if got := db.rows(t, "SELECT COUNT(*), COUNT(body) FROM checked"); got != "1199|1199|" {
+			t.Errorf("got %s", got)
+		}
+	})
+}
