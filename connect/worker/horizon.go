@@ -31,7 +31,7 @@ func (s *sourceRun) storeHorizon(ctx context.Context) error {
 		s.checkpoint(&update.Record)
 		return nil
 	}
-	s.nextPoll = s.Clock.Mono().Add(update.Pause)
+	s.nextPoll = s.Clock.Mono().Add(from.Horizon().Pause(update))
 	if s.checkpointed { // that offset may report a gap, of which the old horizon is the only other evidence
 		if err := s.client.Flush(ctx); err != nil {
 			return err

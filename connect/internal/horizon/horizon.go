@@ -24,6 +24,9 @@ type Source interface {
 
 // Horizon passes the horizon from a task to the worker.
 type Horizon struct {
+	// OnPause, if it is set, learns that the worker does not poll for a while.
+	OnPause func(time.Duration)
+
 	task      *sdk.Task
 	partition map[string]any
 	interval  time.Duration
@@ -34,8 +37,8 @@ type Horizon struct {
 type Update struct {
 	// Record has only an offset.
 	Record sdk.Record
-	// Pause is the minimum time until the next Poll.
-	Pause time.Duration
+	// pause is the minimum time until the next Poll.
+	pause time.Duration
 }
 
 // New returns the horizon of the source partition that name identifies.
@@ -58,8 +61,16 @@ func (h *Horizon) Set(offset map[string]any) {
 func (h *Horizon) Advance(offset map[string]any, committed time.Time, more bool) {
 	h.Set(offset)
 	if !more && h.task.Now().Sub(committed) < lagMax {
-		h.next.Pause = h.interval
+		h.next.pause = h.interval
 	}
+}
+
+// Pause announces the pause of an update, and returns its duration.
+func (h *Horizon) Pause(u *Update) time.Duration {
+	if h.OnPause != nil && u.pause > 0 {
+		h.OnPause(u.pause)
+	}
+	return u.pause
 }
 
 // Take returns the update since the previous call, or nil.

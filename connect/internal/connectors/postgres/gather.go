@@ -24,7 +24,9 @@ const (
 // reader that keeps up would wake for every row, which costs more CPU time than converting the row.
 type gatherer struct {
 	net.Conn
-	streaming atomic.Bool // reads pause; responses to commands are not delayed
+	streaming atomic.Bool               // reads pause; responses to commands are not delayed
+	needed    atomic.Pointer[time.Time] // the task takes no changes before this time
+	resting   atomic.Bool               // the socket may hold changes that have waited for that time
 
 	buffer, unread []byte
 	lastSmall      time.Time // of the last read of less than gatherEnough bytes
@@ -41,20 +43,35 @@ func gathering(dial pgconn.DialFunc) pgconn.DialFunc {
 	}
 }
 
-// startGathering lets the gatherer of a connection pause between reads.
-func startGathering(conn net.Conn) {
+// startGathering lets the gatherer of a connection pause between reads, and returns it.
+func startGathering(conn net.Conn) *gatherer {
 	if secured, ok := conn.(*tls.Conn); ok {
 		conn = secured.NetConn()
 	}
-	if g, ok := conn.(*gatherer); ok {
-		g.streaming.Store(true)
+	g := conn.(*gatherer)
+	g.streaming.Store(true)
+	return g
+}
+
+// pause lets changes accumulate in the socket after a small read. While the task pauses, they wait until just
+// before it continues.
+func (g *gatherer) pause() {
+	g.resting.Store(false) // the previous read has been delivered
+	wait := gatherTime - time.Since(g.lastSmall)
+	if wait <= 0 {
+		return
+	}
+	time.Sleep(wait)
+	if needed := g.needed.Load(); needed != nil && time.Until(*needed) > gatherTime {
+		g.resting.Store(true)
+		time.Sleep(time.Until(*needed) - gatherTime)
 	}
 }
 
 func (g *gatherer) Read(p []byte) (int, error) {
 	if len(g.unread) == 0 {
 		if g.streaming.Load() {
-			time.Sleep(gatherTime - time.Since(g.lastSmall)) // lets changes accumulate in the socket
+			g.pause()
 		}
 		n, err := g.Conn.Read(g.buffer)
 		if n == 0 {

@@ -43,7 +43,8 @@ func (s *source) coverStream() {
 	l := &s.log.decodeState
 	if l.commitLSN > s.extent.commit {
 		s.extent = extent{commit: l.commitLSN, timeUs: l.when.UnixMicro(), end: max(s.extent.end, l.commitLSN+1)}
-		s.horizon.Advance(s.horizonOffset(), l.when, s.log.backlog() || s.incremental.active())
+		more := s.log.backlog() || s.log.partial || s.incremental.active()
+		s.horizon.Advance(s.horizonOffset(), l.when, more)
 	}
 }
 

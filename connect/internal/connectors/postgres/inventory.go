@@ -191,6 +191,14 @@ func (v *inventory) reset(l *layout) {
 	v.Tables, v.Keys, v.changed = tables, true, true
 }
 
+// confirm records that the tables still have the same files. oldest is server.Oldest at that time.
+func (v *inventory) confirm(oldest uint32, now time.Time) {
+	if v.oldest != 0 {
+		v.oldest = oldest
+		v.changed = v.changed || now.Sub(v.savedAt) >= oldestInterval
+	}
+}
+
 // droppedMax is the number of dropped tables whose descriptions the inventory retains at least.
 const droppedMax = 1000
 

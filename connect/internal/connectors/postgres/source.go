@@ -34,7 +34,7 @@ type source struct {
 	layout    *layout
 	types     typeCache
 	inventory inventory
-	nextWatch time.Time
+	watcher   watcher
 	monitor   *monitor
 	coverage  *debezium.Coverage
 	omitted   []string // the findings of inspectColumns for the status
@@ -97,6 +97,7 @@ func (s *source) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.log = newStream()
+	s.horizon.OnPause = s.log.rest
 	s.monitor = startMonitor(s.Task, s.log)
 	ctx, finish := s.monitor.guard(ctx)
 	defer finish(&err)
@@ -173,7 +174,8 @@ func (s *source) follow(ctx context.Context) error {
 	if !streams(s.Config) {
 		return nil
 	}
-	s.nextWatch = s.Now().Add(watchIntervalMin)
+	s.watcher.next = s.Now().Add(watchIntervalMin)
+	s.watcher.stamp, _ = readStamp(ctx, s.queries, s.layout, stamp{}) // it only saves a survey; watch reports errors
 	return s.log.start(ctx, replication{
 		slot: s.Config.Text("slot.name"), publications: s.layout.publicationNames(), from: s.at.commit,
 		messages: s.layout.Version >= 140000, timeout: time.Duration(s.layout.SenderTimeoutMs) * time.Millisecond,
@@ -225,7 +227,7 @@ func (s *source) stream(ctx context.Context) (out []sdk.Record, err error) {
 		if err := s.readSignalTopic(ctx); err != nil {
 			return nil, err
 		}
-		if !s.Now().Before(s.nextWatch) {
+		if !s.Now().Before(s.watcher.next) {
 			if err := s.watch(ctx); err != nil {
 				return nil, err
 			}

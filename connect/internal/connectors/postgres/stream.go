@@ -19,8 +19,9 @@ const bufferBytesMax = 4 << 20
 // stream reads the WAL over a replication connection. One goroutine reads ahead, and another
 // confirms to the server how much WAL it may discard.
 type stream struct {
-	conn *pgconn.PgConn
-	stop context.CancelFunc
+	conn   *pgconn.PgConn
+	stop   context.CancelFunc
+	socket *gatherer // nil until the start
 
 	mu       sync.Mutex
 	ready    *sync.Cond // signaled when the buffer has space
@@ -37,7 +38,9 @@ type stream struct {
 	received  atomic.Int64  // the number of messages since the start, which counts as one
 	urgent    atomic.Bool   // take returns as soon as end advances
 
-	decodeState decodeState // owned by the caller of take
+	// The caller of take owns these fields.
+	decodeState decodeState
+	partial     bool // take has returned before the reader had ended its rest
 }
 
 // newStream returns a stream that needs a connection before it can start.
@@ -80,7 +83,7 @@ func (s *stream) start(ctx context.Context, r replication) error {
 			reading, stop := context.WithCancel(context.Background())
 			s.stop, s.safe = stop, r.from
 			s.received.Add(1)
-			startGathering(s.conn.Conn())
+			s.socket = startGathering(s.conn.Conn())
 			every := confirmInterval
 			if r.timeout > 0 {
 				every = min(every, r.timeout/4)
@@ -186,6 +189,7 @@ func (s *stream) take(ctx context.Context, most int, wait time.Duration) ([][]by
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	for {
+		s.partial = s.socket.resting.Load()
 		s.mu.Lock()
 		n := min(most, len(s.buffer))
 		out, err := s.buffer[:n:n], s.err
@@ -214,6 +218,9 @@ func (s *stream) take(ctx context.Context, most int, wait time.Duration) ([][]by
 		}
 	}
 }
+
+// rest announces that take is not called for a while.
+func (s *stream) rest(pause time.Duration) { s.socket.needed.Store(new(time.Now().Add(pause))) }
 
 // read returns the LSN, as reported by the server, up to which the WAL has been consumed.
 func (s *stream) read() uint64 {

@@ -12,32 +12,73 @@ import (
 	"github.com/moldau/moldau/connect/internal/connectors/internal/debezium"
 )
 
-// The interval between surveys is a multiple of their duration, which limits the load that they put
-// on a database with many tables.
+// The interval between checks is a multiple of their duration, which limits the load that they put
+// on a database with many tables. A check that needs no survey has the higher factor, but never the longer interval.
 const (
 	watchIntervalMin = time.Second
 	watchIntervalMax = time.Minute
-	watchFactor      = 50
+	surveyFactor     = 50
+	stampFactor      = 1000
 )
 
-// watch surveys the database while the connector streams. It updates the publications, and reacts
-// to the DDL that the WAL does not report.
+// watcher is the state of the checks for DDL.
+type watcher struct {
+	next  time.Time
+	stamp stamp // of the last check
+	// settled means that a survey would change nothing while the stamp's content stays the same. That takes two
+	// checks with this content, because the server's caches learn of a commit slightly after its snapshots do.
+	settled     bool
+	afterSurvey time.Duration // the interval after the last survey
+}
+
+// watch checks the database while the connector streams, and surveys it if it may have changed.
 func (s *source) watch(ctx context.Context) error {
-	began := s.Now()
-	l, err := s.surveyBriefly(ctx)
-	if code := errorCode(err); code == "XX000" || code == "42P01" || code == "55P03" { // a table was dropped during the query, or is locked
+	l, err := s.surveyIfChanged(ctx)
+	code := errorCode(err)
+	if code == "XX000" || code == "42P01" || code == "55P03" { // a table was dropped during the query, or is locked
 		s.Retrying(classify(err))
-		s.nextWatch = s.Now().Add(watchIntervalMin)
+		s.watcher.next = s.Now().Add(watchIntervalMin)
 		return nil
-	} else if err != nil {
+	}
+	if err != nil || l == nil {
 		return err
 	}
-	s.nextWatch = s.Now().Add(min(max(watchFactor*s.Now().Sub(began), watchIntervalMin), watchIntervalMax))
+	return s.applyLayout(ctx, l)
+}
+
+// surveyIfChanged returns the layout, or nil if it is unchanged. It schedules the next check.
+func (s *source) surveyIfChanged(ctx context.Context) (*layout, error) {
+	w, began := &s.watcher, s.Now()
+	now, err := readStamp(ctx, s.queries, s.layout, w.stamp)
+	if err != nil {
+		return nil, err
+	}
+	same := now.content == w.stamp.content
+	w.stamp = now
+	if same && w.settled && len(s.inventory.ignored) == 0 {
+		w.next = s.Now().Add(min(max(stampFactor*s.Now().Sub(began), watchIntervalMin), w.afterSurvey))
+		s.inventory.confirm(now.oldest, s.Now())
+		return nil, nil
+	}
+	w.settled = false
+	l, err := s.surveyBriefly(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w.afterSurvey = min(max(surveyFactor*s.Now().Sub(began), watchIntervalMin), watchIntervalMax)
+	w.next = s.Now().Add(w.afterSurvey)
+	w.settled = same
+	return l, nil
+}
+
+// applyLayout updates the publications after a survey, and reacts to the DDL that the WAL does not report.
+func (s *source) applyLayout(ctx context.Context, l *layout) error {
 	if l.publication == nil {
 		return fmt.Errorf("the publication %s was dropped, so changes are missing", s.Config.Text("publication.name"))
 	}
 	s.layout = l
 	if err := s.publish(ctx); errors.Is(err, errBusy) {
+		s.watcher.settled = false
 		s.Retrying(err)
 	} else if err != nil {
 		return err
@@ -211,7 +252,7 @@ func (s *source) missed(oid uint32) {
 	v := &s.inventory
 	if e, began := v.Tables[oid], s.log.decodeState.beginLSN; e != nil && (began == 0 || began >= e.Since) {
 		s.coverage.Leave(e.Name)
-		s.nextWatch = time.Time{}
+		s.watcher.next, s.watcher.settled = time.Time{}, false
 	} else if t := s.layout.byOID[oid]; t != nil && v.streamed[oid] {
 		delete(v.streamed, oid)
 		s.join(t)
