@@ -2,7 +2,6 @@ package streams
 
 import (
 	"context"
-	"math/bits"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,23 +17,7 @@ import (
 // The client needs a kgo.Record for each record that it fetches or produces. This file reuses their memory. It never
 // reuses keys, values or headers, because tasks, stores and user functions keep them.
 
-// fetchPool provides the records of fetched batches. It implements kgo.PoolRecords. The capacities are powers of two,
-// and each has its own pool, so that small batches do not occupy large slices.
-type fetchPool struct{ byCapacity [32]sync.Pool } // of *[]kgo.Record
-
-func (p *fetchPool) GetRecords(n int) []kgo.Record {
-	class := bits.Len(uint(max(1, n) - 1))
-	if records, ok := p.byCapacity[class].Get().(*[]kgo.Record); ok {
-		return *records
-	}
-	return make([]kgo.Record, 1<<class)
-}
-
-func (p *fetchPool) PutRecords(records []kgo.Record) {
-	p.byCapacity[bits.Len(uint(cap(records)))-1].Put(&records)
-}
-
-// mayRecycle reports whether the polled records of a client can return to its fetchPool. Config.Client may add a
+// mayRecycle reports whether the polled records of a client can return to its recordpool. Config.Client may add a
 // pool that would reuse their bytes, or a hook that the client can call after the poll.
 func mayRecycle(cl *kgo.Client) bool {
 	pools, _ := cl.OptValue(kgo.WithPools).([]kgo.Pool)
@@ -49,11 +32,6 @@ func seesRecords(h kgo.Hook) bool {
 		return true
 	}
 	return false
-}
-
-// recycle releases polled records. The caller must not use them afterwards.
-func recycle(fetches kgo.Fetches) {
-	fetches.EachRecord((*kgo.Record).Recycle)
 }
 
 // blockLen is the number of records in a recordBlock.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/client/kafkaclient/recordpool"
 	"github.com/moldau/moldau/internal/client/kafkaclient/wake"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -129,7 +130,7 @@ func (a *App) session(ctx context.Context) error {
 		kgo.ConsumerGroup(a.plan().App), kgo.ConsumeTopics(topics...), kgo.Balancers(&balancer{a, &s.pacer}), kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		wake.Option(), kgo.KeepControlRecords(), kgo.RecordPartitioner(a.partitioner()), kgo.HeartbeatInterval(max(heartbeat, 2*a.cfg.IdleEvery)), kgo.SessionTimeout(sessionTimeout), kgo.MetadataMinAge(metadataAge), kgo.RebalanceTimeout(endTimeout), kgo.ProducerLinger(linger),
-		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of), kgo.WithPools(&fetchPool{}),
+		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of), recordpool.Option(),
 		kgo.FetchMaxWait(max(min(max(a.cfg.CommitEvery, fetchWaitMin), fetchWaitMax), a.cfg.IdleEvery)),
 		kgo.AdjustFetchOffsetsFn(a.adjustStart),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { s.pacer.requestCommit() }),

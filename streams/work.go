@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/client/kafkaclient/recordpool"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -47,7 +48,7 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 	}
 	s.reached(fetches)
 	if s.recycles {
-		recycle(fetches)
+		recordpool.Recycle(fetches)
 	}
 	began := time.Now()
 	if s.worked {

@@ -20,14 +20,19 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
+	"github.com/moldau/moldau/cmd/internal/node/headroom"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/client/kafkaclient/recordpool"
 	"github.com/moldau/moldau/internal/client/kafkaclient/topicchange"
 )
 
 // pollWait is the maximum duration of a poll. After an empty poll, the consumer checks whether it
 // should exit.
 const pollWait = 500 * time.Millisecond
+
+// heapHeadroom is how much the consumer allocates between two garbage collections. Each fetch is garbage.
+const heapHeadroom = 32 << 20
 
 // options holds the flags and arguments of the consume command.
 type options struct {
@@ -142,6 +147,9 @@ func consume(ctx context.Context, a *clikit.App, c *options, from startPoint, pr
 	// The reader of the output may exit early, as head -1 does. The consumer must then leave its
 	// group instead of being killed by the next write.
 	signal.Ignore(syscall.SIGPIPE)
+	if a.Getenv("GOGC") == "" {
+		headroom.Keep(heapHeadroom)
+	}
 	lookup, err := a.Dial(ctx)
 	if err != nil {
 		return err
@@ -351,7 +359,7 @@ func (r *consumer) opts(from kgo.Offset) []kgo.Opt {
 	if r.committed {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	opts = append(opts, admin.Bounded(), topicchange.Option())
+	opts = append(opts, admin.Bounded(), topicchange.Option(), recordpool.Option())
 	if r.protocol == "consumer" {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}
@@ -414,18 +422,19 @@ func (r *consumer) poll(ctx context.Context, out *bufio.Writer) error {
 				return err
 			}
 		}
-		for it := fetches.RecordIter(); !it.Done(); {
-			record := it.Next()
-			if err := r.handle(out, record); err != nil {
-				return err
+		var err error
+		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+			if err == nil {
+				err = r.handle(out, p)
 			}
-			if r.count > 0 && r.printed == r.count {
-				return nil
-			}
+		})
+		if err != nil || r.printedAll() {
+			return err
 		}
 		if err := r.flush(out); err != nil {
 			return err
 		}
+		recordpool.Recycle(fetches)
 		if fetches.NumRecords() == 0 {
 			r.reportStalled()
 		}
@@ -477,22 +486,32 @@ func (r *consumer) where(e kgo.FetchError) string {
 	return fmt.Sprintf("%s-%d", e.Topic, e.Partition)
 }
 
-func (r *consumer) handle(out io.Writer, record *kgo.Record) error {
-	r.advance(record.Topic, record.Partition, record.Offset+1)
-	past := r.exitAtEnd && record.Offset >= r.end(record.Topic, record.Partition)
-	if !record.Attrs.IsControl() && !past {
-		switch err := r.print(out, record); {
-		case err == nil:
-			r.printed++
-		case !errors.Is(err, errFiltered):
-			return err
+// handle prints the records of a partition, up to the limit of --num.
+func (r *consumer) handle(out io.Writer, p kgo.FetchTopicPartition) error {
+	end := r.end(p.Topic, p.Partition)
+	for _, record := range p.Records {
+		if r.printedAll() || (r.exitAtEnd && record.Offset >= end) {
+			break
+		}
+		if !record.Attrs.IsControl() {
+			switch err := r.print(out, record); {
+			case err == nil:
+				r.printed++
+			case !errors.Is(err, errFiltered):
+				return err
+			}
+		}
+		if r.group != "" {
+			r.buffered = append(r.buffered, record)
 		}
 	}
-	if r.group != "" && !past {
-		r.buffered = append(r.buffered, record)
+	if len(p.Records) > 0 {
+		r.advance(p.Topic, p.Partition, p.Records[len(p.Records)-1].Offset+1)
 	}
 	return nil
 }
+
+func (r *consumer) printedAll() bool { return r.count > 0 && r.printed == r.count }
 
 func (r *consumer) end(topic string, partition int32) int64 {
 	o, _ := r.ends.Lookup(topic, partition)

@@ -1,14 +1,11 @@
 package consume
 
 import (
-	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -112,57 +109,6 @@ func appendHeaders(b []byte, r *kgo.Record) []byte {
 	return b
 }
 
-// recordJSON is the JSON form of a record.
-type recordJSON struct {
-	Topic         string         `json:"topic"`
-	Partition     int32          `json:"partition"`
-	Offset        int64          `json:"offset"`
-	LeaderEpoch   int32          `json:"leaderEpoch"`
-	Timestamp     int64          `json:"timestamp"`
-	TimestampType string         `json:"timestampType"`
-	Headers       []recordHeader `json:"headers"`
-	Key           json.Marshaler `json:"key"`
-	Value         json.Marshaler `json:"value"`
-	// KeyBase64 and ValueBase64 hold the stored bytes if decoding has lost them.
-	KeyBase64   *[]byte `json:"keyBase64,omitempty"`
-	ValueBase64 *[]byte `json:"valueBase64,omitempty"`
-	// KeyChecksum and ValueChecksum accompany those bytes, and identify the decoded JSON.
-	KeyChecksum   string `json:"keyChecksum,omitempty"`
-	ValueChecksum string `json:"valueChecksum,omitempty"`
-}
-
-// newDecodedJSON returns the JSON form of a record whose key and value have been decoded.
-func newDecodedJSON(r *kgo.Record) recordJSON {
-	c := newRecordJSON(r)
-	c.Key, c.Value = decodedJSON(r.Key), decodedJSON(r.Value)
-	return c
-}
-
-type recordHeader struct {
-	Key   string   `json:"key"`
-	Value rawBytes `json:"value"`
-	// KeyBase64 holds a key that is not valid UTF-8, which a JSON string cannot preserve.
-	KeyBase64 []byte `json:"keyBase64,omitempty"`
-}
-
-func newRecordJSON(r *kgo.Record) recordJSON {
-	c := recordJSON{
-		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch,
-		Timestamp: r.Timestamp.UnixMilli(), TimestampType: "CreateTime", Headers: []recordHeader{}, Key: rawBytes(r.Key), Value: rawBytes(r.Value),
-	}
-	if r.Attrs.TimestampType() == 1 {
-		c.TimestampType = "LogAppendTime"
-	}
-	for _, h := range r.Headers {
-		header := recordHeader{Key: h.Key, Value: h.Value}
-		if !utf8.ValidString(h.Key) {
-			header.KeyBase64 = []byte(h.Key)
-		}
-		c.Headers = append(c.Headers, header)
-	}
-	return c
-}
-
 // printer writes one record.
 type printer func(w io.Writer, r *kgo.Record) error
 
@@ -217,26 +163,4 @@ func (p startPoint) option() kgo.Offset {
 		return o.AfterMilli(p.value)
 	}
 	return o.AtStart()
-}
-
-// rawBytes is encoded in JSON as null, as a string if it is valid UTF-8, or else as an object with
-// a base64 field.
-type rawBytes []byte
-
-func (b rawBytes) MarshalJSON() ([]byte, error) {
-	switch {
-	case b == nil:
-		return []byte("null"), nil
-	case utf8.Valid(b):
-		return json.Marshal(string(b))
-	}
-	return json.Marshal(map[string]string{"base64": base64.StdEncoding.EncodeToString(b)})
-}
-
-// decodedJSON embeds a decoded key or value as JSON if it is valid JSON, and as rawBytes otherwise.
-func decodedJSON(field []byte) json.Marshaler {
-	if field != nil && json.Valid(field) {
-		return json.RawMessage(field)
-	}
-	return rawBytes(field)
 }

@@ -1,13 +1,12 @@
 package consume
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/cmd/internal/cli/schema"
 )
 
 func TestParseStart(t *testing.T) {
@@ -72,12 +71,30 @@ func FuzzFormat(f *testing.F) {
 
 func TestRawBytes(t *testing.T) {
 	for _, c := range []struct {
-		in   rawBytes
+		in   []byte
 		want string
-	}{{nil, "null"}, {rawBytes{}, `""`}, {rawBytes("é\n"), `"é\n"`}, {rawBytes{0xff, 1}, `{"base64":"/wE="}`}} {
-		var b strings.Builder
-		if err := clikit.WriteJSONLine(&b, c.in); err != nil || b.String() != c.want+"\n" {
-			t.Errorf("got %s, %v, want %s", b.String(), err, c.want)
+	}{
+		{nil, "null"}, {[]byte{}, `""`}, {[]byte("é\n"), `"é\n"`}, {[]byte{0xff, 1}, `{"base64":"/wE="}`},
+		{[]byte("€\u2028\u2029"), `"€\u2028\u2029"`},
+	} {
+		if got := string(appendRaw([]byte("x"), c.in)); got != "x"+c.want {
+			t.Errorf("got %s, want x%s", got, c.want)
 		}
+	}
+}
+
+func TestRecordAsJSON(t *testing.T) {
+	r := &kgo.Record{
+		Topic: "t", Partition: 1, Offset: 2, LeaderEpoch: 3, Timestamp: time.UnixMilli(4), Value: []byte(`{"a": 1}`),
+		Headers: []kgo.RecordHeader{{Key: "h"}, {Key: "\xff", Value: []byte("v")}},
+	}
+	const start = `{"topic":"t","partition":1,"offset":2,"leaderEpoch":3,"timestamp":4,"timestampType":"CreateTime",` +
+		`"headers":[{"key":"h","value":null},{"key":"` + "\ufffd" + `","value":"v","keyBase64":"/w=="}],"key":null,`
+	if got := string(appendRecord(nil, r, appendRaw)); got != start+`"value":"{\"a\": 1}"` {
+		t.Errorf("got %s", got)
+	}
+	want := start + `"value":{"a":1},"valueBase64":"AA==","valueChecksum":"` + schema.Checksum(r.Value) + `"`
+	if got := string(appendDecodedRecord(nil, r, nil, []byte{0})); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

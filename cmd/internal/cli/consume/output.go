@@ -57,23 +57,16 @@ func (o *output) print(w io.Writer, r *kgo.Record) error {
 	if err != nil {
 		return err
 	}
+	o.line = o.line[:0]
 	switch {
 	case o.app.JSON() && len(o.decoders) > 0:
-		line := newDecodedJSON(r)
-		line.KeyBase64, line.ValueBase64 = unlessRestorable(key, r.Key), unlessRestorable(value, r.Value)
-		if line.KeyBase64 != nil {
-			line.KeyChecksum = checksumOf(line.Key)
-		}
-		if line.ValueBase64 != nil {
-			line.ValueChecksum = checksumOf(line.Value)
-		}
-		return clikit.WriteJSONLine(w, line)
+		o.line = append(appendDecodedRecord(o.line, r, key, value), "}\n"...)
 	case o.app.JSON():
-		return clikit.WriteJSONLine(w, newRecordJSON(r))
-	}
-	o.line = o.line[:0]
-	for _, part := range o.format {
-		o.line = part(o.line, r)
+		o.line = append(appendRecord(o.line, r, appendRaw), "}\n"...)
+	default:
+		for _, part := range o.format {
+			o.line = part(o.line, r)
+		}
 	}
 	_, err = w.Write(o.line)
 	return err
@@ -121,9 +114,4 @@ func unlessRestorable(stored, decoded []byte) *[]byte {
 		return nil
 	}
 	return &stored
-}
-
-func checksumOf(field json.Marshaler) string {
-	text, _ := field.MarshalJSON() // printing the field reports the error
-	return schema.Checksum(text)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
 	"github.com/moldau/moldau/internal/client/clikit"
+	"github.com/moldau/moldau/internal/codec/jsonscan"
 )
 
 func (p *producer) checkInputFormat() error {
@@ -132,9 +133,8 @@ func bytesOf(field json.RawMessage, stored *[]byte, encode schema.Encoder) (data
 	case field[0] == '"' && !utf8.Valid(field): // the parser would replace the invalid bytes
 		return nil, errors.New(`the string is not valid UTF-8: convert the input, or use {"base64": "…"}`)
 	case field[0] == '"':
-		var text string
-		err = json.Unmarshal(field, &text)
-		data = []byte(text)
+		s := jsonscan.Scanner{Data: field, Lenient: true}
+		data = s.Str()
 	case isBase64Object(field):
 		var object struct{ Base64 []byte }
 		err = json.Unmarshal(field, &object)

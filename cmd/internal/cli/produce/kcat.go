@@ -29,6 +29,9 @@ type headerLine struct {
 type headerList []headerLine
 
 func (h *headerList) UnmarshalJSON(text []byte) error {
+	if string(text) == "[]" { // most records
+		return nil
+	}
 	var flat []json.RawMessage
 	if json.Unmarshal(text, &flat) != nil || len(flat) == 0 || flat[0][0] != '"' {
 		return json.Unmarshal(text, (*[]headerLine)(h))

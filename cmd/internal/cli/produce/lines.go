@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/internal/client/clikit"
@@ -20,51 +21,70 @@ const lineBufferBytes = 64 << 10
 
 // inputLine is a line of the standard input, without the line ending.
 type inputLine struct {
-	number int
-	text   []byte // not shared with the reader; nil if the line exceeds lineLenMax
-	length int
+	number    int
+	text      []byte // not shared with the reader; nil if the line exceeds lineLenMax
+	length    int
+	endsChunk bool // the next line may not have arrived yet
 }
 
 // readLines calls f for each line. When ctx is done, it returns without waiting for a blocked read.
 // It does not decode the input, because binary input can start with the bytes of a byte order mark.
 func readLines(ctx context.Context, in io.Reader, f func(inputLine)) error {
-	lines := make(chan inputLine)
-	failed := make(chan error, 1)
+	chunks := make(chan []inputLine)
+	var err error // valid once chunks is closed
 	go func() {
-		defer close(lines)
+		defer close(chunks)
 		reader := bufio.NewReaderSize(in, lineBufferBytes)
-		var err error
-		for number := 1; err == nil; number++ {
-			var line inputLine
-			line, err = nextLine(reader, lineLenMax)
-			if line.number = number; err == nil || errors.Is(err, io.EOF) && line.length > 0 {
-				select {
-				case lines <- line:
-				case <-ctx.Done():
-					return
-				}
+		for number := 1; err == nil; {
+			var chunk []inputLine
+			chunk, err = nextChunk(reader, number)
+			number += len(chunk)
+			select {
+			case chunks <- chunk:
+			case <-ctx.Done():
+				return
 			}
-		}
-		if !errors.Is(err, io.EOF) {
-			failed <- fmt.Errorf("read the input: %w", err)
 		}
 	}()
-	for {
+	for ctx.Err() == nil {
 		select {
-		case line, ok := <-lines:
-			if !ok {
-				select {
-				case err := <-failed:
-					return err
-				default:
-					return nil
-				}
+		case chunk, ok := <-chunks:
+			if !ok && !errors.Is(err, io.EOF) && ctx.Err() == nil {
+				return fmt.Errorf("read the input: %w", err)
 			}
-			f(line)
+			if !ok {
+				return nil
+			}
+			for i := 0; i < len(chunk) && ctx.Err() == nil; i++ {
+				f(chunk[i])
+			}
 		case <-ctx.Done():
-			return nil
 		}
 	}
+	return nil
+}
+
+// nextChunk waits for the line with the given number, and adds the whole lines that are already buffered. Passing
+// single lines between goroutines would take longer than producing them.
+func nextChunk(r *bufio.Reader, number int) (chunk []inputLine, err error) {
+	line, err := nextLine(r, lineLenMax)
+	if err != nil && (!errors.Is(err, io.EOF) || line.length == 0) {
+		return nil, err
+	}
+	line.number = number
+	buffered, _ := r.Peek(r.Buffered())
+	buffered = bytes.Clone(buffered[:bytes.LastIndexByte(buffered, '\n')+1])
+	_, _ = r.Discard(len(buffered)) // these bytes are buffered
+	chunk = append(make([]inputLine, 0, 1+bytes.Count(buffered, []byte("\n"))), line)
+	for text := range bytes.Lines(buffered) {
+		chunk = append(chunk, inputLine{number: number + len(chunk), text: withoutEnding(text), length: len(text)})
+	}
+	chunk[len(chunk)-1].endsChunk = true
+	return chunk, err
+}
+
+func withoutEnding(line []byte) []byte {
+	return slices.Clip(bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")))
 }
 
 // nextLine reads a line and removes the trailing \n or \r\n. If the line is longer than lenMax,
@@ -81,7 +101,7 @@ func nextLine(r *bufio.Reader, lenMax int) (line inputLine, err error) {
 		if errors.Is(err, bufio.ErrBufferFull) {
 			continue
 		}
-		line.text = bytes.TrimSuffix(bytes.TrimSuffix(line.text, []byte("\n")), []byte("\r"))
+		line.text = withoutEnding(line.text)
 		return line, err
 	}
 }

@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -181,21 +182,31 @@ func produce(ctx context.Context, a *clikit.App, w *writer, headers []kgo.Record
 	limit := messageBytes(ctx, a, w.client, w.p.topic)
 	w.p.batchBytes.Store(libraryBatchBytes(limit))
 
-	lines, windows, written := make(chan *outgoing), make(chan []*outgoing), make(chan struct{})
-	go gather(lines, windows)
+	groups, windows, written := make(chan group), make(chan []*outgoing), make(chan struct{})
+	go gather(groups, windows)
 	go func() {
 		defer close(written)
 		w.run(ctx, stop, windows)
 	}()
 	anyLine := false
+	var pending group
+	pass := func() {
+		if len(pending.lines) == 0 {
+			return
+		}
+		select {
+		case groups <- pending:
+		case <-ctx.Done():
+		}
+		pending = group{}
+	}
 	values := valueSplitter{p: w.p, emit: func(line inputLine) {
 		if !anyLine && w.p.inputFormat != "json" && isConsumedJSON(line.text) {
 			fmt.Fprintln(a.Err, "moldau: the input seems to come from consume --format json: add --input-format json to copy the records")
 		}
 		anyLine = true
-		select {
-		case lines <- w.p.outgoing(line, limit, headers):
-		case <-ctx.Done():
+		if pending.add(w.p.outgoing(line, limit, headers)) {
+			pass()
 		}
 	}}
 	readErr := readLines(ctx, a.In, func(line inputLine) {
@@ -203,9 +214,12 @@ func produce(ctx context.Context, a *clikit.App, w *writer, headers []kgo.Record
 			fmt.Fprintln(a.Err, "moldau: "+clikit.MarkWarning)
 		}
 		values.add(line)
+		if line.endsChunk {
+			pass()
+		}
 	})
 	readErr = cmp.Or(readErr, values.err())
-	close(lines)
+	close(groups)
 	<-written
 	err := w.finish(cmp.Or(context.Cause(ctx), readErr))
 	if w.p.keySeparator != "" && anyLine && !w.p.separated {
@@ -268,8 +282,8 @@ func (p *producer) readsJSON() bool { return p.encodeValue != nil || p.inputForm
 func (p *producer) record(line []byte) (_ *kgo.Record, err error) {
 	r := &kgo.Record{Topic: p.topic, Value: line, Partition: p.partition}
 	if p.keySeparator != "" {
-		if key, value, ok := strings.Cut(string(line), p.keySeparator); ok {
-			r.Key, r.Value, p.separated = []byte(key), []byte(value), true
+		if key, value, ok := bytes.Cut(line, []byte(p.keySeparator)); ok {
+			r.Key, r.Value, p.separated = key, value, true
 		}
 	}
 	if p.nulls && string(r.Value) == p.null {

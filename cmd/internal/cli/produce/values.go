@@ -101,7 +101,7 @@ func (s *valueSplitter) split(line inputLine) {
 			s.flush()
 			s.arrayLine, s.depth = 0, 0
 			if rest := bytes.TrimSpace(line.text[i+1:]); len(rest) > 0 {
-				s.emit(inputLine{line.number, rest, len(rest)})
+				s.emit(inputLine{number: line.number, text: rest, length: len(rest)})
 			}
 			return
 		case (c == ']' || c == '}') && s.depth > 1:

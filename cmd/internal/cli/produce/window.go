@@ -11,6 +11,8 @@ const (
 	// before waiting for all responses.
 	windowRecordsMax = 40_000
 	windowBytesMax   = 16 << 20
+	// A group ends with the line that reaches one of these limits.
+	groupLinesMax, groupBytesMax = 1000, 256 << 10
 	// windowLinger is how long the first record of a window waits for more records.
 	windowLinger = 10 * time.Millisecond
 )
@@ -38,16 +40,28 @@ func (o *outgoing) bytes() int {
 	return n
 }
 
-// gather collects lines into windows until the channel is closed. The next window grows while the
+// group holds consecutive lines that are passed to gather together.
+type group struct {
+	lines []*outgoing
+	bytes int
+}
+
+// add appends a line, and reports whether the group is full.
+func (g *group) add(o *outgoing) (full bool) {
+	g.lines, g.bytes = append(g.lines, o), g.bytes+o.bytes()
+	return len(g.lines) >= groupLinesMax || g.bytes >= groupBytesMax
+}
+
+// gather collects groups into windows until the channel is closed. The next window grows while the
 // previous one is being written.
-func gather(lines <-chan *outgoing, windows chan<- []*outgoing) {
+func gather(groups <-chan group, windows chan<- []*outgoing) {
 	defer close(windows)
-	for first := range lines {
-		window, size := []*outgoing{first}, first.bytes()
+	for first := range groups {
+		window, size := first.lines, first.bytes
 		linger, lingered := time.After(windowLinger), false
 		for window != nil {
-			in, out := lines, windows
-			if full := len(window) >= windowRecordsMax || size >= windowBytesMax; full {
+			in, out := groups, windows
+			if full := len(window)+groupLinesMax > windowRecordsMax || size >= windowBytesMax; full {
 				in = nil
 			} else if !lingered {
 				out = nil
@@ -58,7 +72,7 @@ func gather(lines <-chan *outgoing, windows chan<- []*outgoing) {
 					windows <- window
 					return
 				}
-				window, size = append(window, next), size+next.bytes()
+				window, size = append(window, next.lines...), size+next.bytes
 			case <-linger:
 				lingered = true
 			case out <- window:

@@ -11,9 +11,13 @@ import (
 func TestWindowsCountHeaders(t *testing.T) {
 	const each, count = 4, 10 // each is the number of lines that fit in a window
 	headers := []kgo.RecordHeader{{Key: "h", Value: make([]byte, windowBytesMax/each)}}
-	lines, windows := make(chan *outgoing, count), make(chan []*outgoing)
+	lines, windows := make(chan group, count), make(chan []*outgoing)
 	for i := range count {
-		lines <- &outgoing{line: i, record: &kgo.Record{Value: []byte("a"), Headers: headers}}
+		var g group
+		if !g.add(&outgoing{line: i, record: &kgo.Record{Value: []byte("a"), Headers: headers}}) {
+			t.Fatal("a large line does not fill a group")
+		}
+		lines <- g
 	}
 	close(lines)
 	go gather(lines, windows)

@@ -60,7 +60,7 @@ func (w *writer) run(ctx context.Context, stop context.CancelCauseFunc, windows 
 
 // write writes a window.
 func (w *writer) write(ctx context.Context, window []*outgoing) error {
-	var together []*outgoing
+	together := make([]*outgoing, 0, len(window))
 	for _, o := range window {
 		if o.record != nil && !w.hasTopic {
 			if err := w.awaitTopic(ctx); err != nil {
@@ -76,7 +76,7 @@ func (w *writer) write(ctx context.Context, window []*outgoing) error {
 			if err := w.writeTogether(ctx, w.client, together); err != nil {
 				return err
 			}
-			together = nil
+			together = together[:0]
 			client, err := w.large.get(ctx)
 			if err != nil {
 				return err
@@ -93,7 +93,7 @@ func (w *writer) write(ctx context.Context, window []*outgoing) error {
 			if err := w.writeTogether(ctx, w.client, together); err != nil {
 				return err
 			}
-			together, w.hasMetadata = nil, true
+			together, w.hasMetadata = together[:0], true
 		}
 	}
 	return w.writeTogether(ctx, w.client, together)

@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/cmd/internal/node/headroom"
 	"github.com/moldau/moldau/cmd/internal/node/logging"
 	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/internal/client/admin"
@@ -80,7 +81,7 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 	}
 	defer p.followMemory()()
 	if def.HeapHeadroom > 0 && p.Getenv("GOGC") == "" {
-		keepHeadroom(uint64(def.HeapHeadroom))
+		headroom.Keep(uint64(def.HeapHeadroom))
 	}
 	ctx, stop := signal.NotifyContext(labeled, os.Interrupt, syscall.SIGTERM)
 	defer stop()
