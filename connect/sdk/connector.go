@@ -98,7 +98,8 @@ type Confirming interface {
 	Confirm(ctx context.Context) error
 }
 
-// SinkTask writes records to an external system. The worker calls one method at a time.
+// SinkTask writes records to an external system. The worker calls one method at a time, unless the task
+// implements Concurrent.
 type SinkTask interface {
 	// Put receives the next records, in offset order within each partition. If Put fails after it
 	// has written some records, it should wrap the error with Partly. After any other error that is
@@ -114,6 +115,14 @@ type SinkTask interface {
 	Flush(ctx context.Context) (map[TopicPartition]int64, error)
 	// Close stops the task. Records that were not flushed are delivered again.
 	Close() error
+}
+
+// Concurrent is an optional interface for sink tasks that wait for each request. The worker divides a batch by
+// partition, and calls Put for the parts at the same time. No partition is in two concurrent calls. No other method
+// runs during those calls, except Verify if a call uses Task.VerifyWrites.
+type Concurrent interface {
+	// PutsMax returns the maximum number of concurrent calls of Put.
+	PutsMax() int
 }
 
 // Drainer is an optional interface for sink tasks whose Flush can leave records unconfirmed.

@@ -8,9 +8,10 @@ import (
 
 // The defaults of a sink's consumer properties.
 const (
-	pollRecordsMax = 5000
-	pollInterval   = 5 * time.Minute
-	sessionTimeout = 45 * time.Second
+	pollRecordsUsual = 5000
+	pollRecordsMax   = 20_000
+	pollInterval     = 5 * time.Minute
+	sessionTimeout   = 45 * time.Second
 )
 
 const (
@@ -18,22 +19,31 @@ const (
 	batchGrowth = 8
 	// firstRecordTime is the time for each record that a sink is assumed to need before its first Put.
 	firstRecordTime = 300 * time.Millisecond
+	// A full batch that takes between these times is doubled beyond the usual limit, because round trips may dominate it.
+	doubleTimeMin, doubleTimeMax = 50 * time.Millisecond, 500 * time.Millisecond
 )
 
 // batchLimit limits a batch by its number of records and by its expected duration.
 type batchLimit struct {
-	recordsMax int
-	duration   time.Duration
+	recordsUsual, recordsMax int
+	duration                 time.Duration
 }
 
 // first returns the size of the first batch.
-func (b batchLimit) first() int { return min(max(int(b.duration/firstRecordTime), 1), b.recordsMax) }
+func (b batchLimit) first() int { return min(max(int(b.duration/firstRecordTime), 1), b.recordsUsual) }
 
 // after returns the size of the next batch. The previous batch had the given limit and took the given
 // time for the given number of records.
 func (b batchLimit) after(limit, records int, took time.Duration) int {
 	fit := float64(records) * float64(b.duration) / float64(max(took, 1))
-	return int(max(min(fit, float64(max(limit, batchGrowth*records)), float64(b.recordsMax)), 1))
+	ceiling := limit
+	switch {
+	case took > 4*doubleTimeMax:
+		ceiling = limit / 2
+	case records == limit && took >= doubleTimeMin && took <= doubleTimeMax:
+		ceiling = min(2*limit, b.recordsMax)
+	}
+	return int(max(min(fit, float64(max(limit, batchGrowth*records)), float64(max(ceiling, b.recordsUsual))), 1))
 }
 
 // consumerNumber returns a numeric consumer property of the connector or the worker.

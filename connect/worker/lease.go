@@ -99,6 +99,12 @@ func (l *lease) setBlocked(blocked bool) {
 	l.blocked = blocked
 }
 
+func (l *lease) isBlocked() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.blocked
+}
+
 // watch interrupts a write before another task can take over its partitions.
 func (l *lease) watch(ctx context.Context) {
 	for l.clock.Sleep(l.tick(), ctx.Done()) {

@@ -64,11 +64,12 @@ func TestLeaseAfterPause(t *testing.T) {
 
 // The size of a batch settles at what the sink can write in the intended time.
 func TestBatchLimit(t *testing.T) {
-	b := batchLimit{pollRecordsMax, 30 * time.Second}
+	b := batchLimit{pollRecordsUsual, pollRecordsMax, 30 * time.Second}
 	for _, c := range []struct {
 		fixed, each time.Duration
 		want        int
-	}{{0, 0, pollRecordsMax}, {0, 250 * time.Millisecond, 120}, {20 * time.Second, 0, pollRecordsMax}, {0, time.Hour, 1}} {
+	}{{0, 0, pollRecordsUsual}, {0, 250 * time.Millisecond, 120}, {20 * time.Second, 0, pollRecordsUsual},
+		{90 * time.Millisecond, 10 * time.Microsecond, pollRecordsMax}, {0, time.Hour, 1}} {
 		size := b.first()
 		for range 12 {
 			size = b.after(size, size, c.fixed+time.Duration(size)*c.each)

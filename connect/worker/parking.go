@@ -33,17 +33,17 @@ type parked struct {
 
 // admit returns the records that the sink may receive now, and parks those that must wait. After an error, it still
 // returns the records before the error.
-func (s *sinkRun) admit(ctx context.Context, fetches kgo.Fetches) (ready []*kgo.Record, err error) {
-	ready = make([]*kgo.Record, 0, fetches.NumRecords())
-	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		if err != nil || len(p.Records) == 0 || s.parkedIn(partitionOf(p.Records[0])) != nil {
-			return
+func (s *sinkRun) admit(ctx context.Context, batch []kgo.FetchTopicPartition) (ready []*kgo.Record, err error) {
+	for _, p := range batch {
+		if s.parkedIn(partitionOf(p.Records[0])) != nil {
+			continue
 		}
-		var n int
-		n, err = s.admitPartition(ctx, p)
-		ready = append(ready, p.Records[:n]...)
-	})
-	return ready, err
+		n, err := s.admitPartition(ctx, p)
+		if ready = append(ready, p.Records[:n]...); err != nil {
+			return ready, err
+		}
+	}
+	return ready, nil
 }
 
 // admitPartition returns the number of leading records that the sink may receive now.
@@ -124,6 +124,7 @@ func (s *sinkRun) inspect(ctx context.Context, to sdk.Copy, state *reading, raw 
 func (s *sinkRun) park(p *parked) {
 	tp := partitionOf(p.raw)
 	p.since, s.parkedDue = s.Clock.Mono(), 0
+	s.polled.drop(tp)
 	s.client.PauseFetchPartitions(map[string][]int32{tp.Topic: {tp.Partition}})
 	after := kgo.EpochOffset{Epoch: -1, Offset: p.raw.Offset + 1}
 	s.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{tp.Topic: {tp.Partition: after}})

@@ -3,7 +3,6 @@ package worker
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -29,56 +28,12 @@ func (s *sinkRun) put(ctx context.Context, raw []*kgo.Record) error {
 		return wrong
 	}
 	s.markOffered(raw, origins)
-	accepted := 0 // the number of records in raw that are marked
-	err := s.attempt(ctx, retryTimeout, func() error {
-		written, err := s.putOnce(ctx, records, raw, origins)
-		s.moved(written)
-		end := converted
-		if records, origins = records[written:], origins[written:]; len(origins) > 0 {
-			end = origins[0]
-		}
-		s.markAccepted(raw[accepted:end])
-		accepted = end
-		return err
-	})
+	lanes := lane{raw: raw[:converted], records: records, origins: origins}.split(s.lanes)
+	stop := s.decodeAhead(ctx)
+	var err error
+	defer func() { stop(cmp.Or(err, wrong)) }()
+	err = s.attempt(ctx, retryTimeout, func() error { return s.putOnce(ctx, lanes) })
 	return cmp.Or(err, wrong)
-}
-
-// putOnce calls Put and returns the number of records that the sink has accepted. It fails if the
-// sink has ignored an error of Task.Reject. origins holds the index in raw of each record.
-func (s *sinkRun) putOnce(ctx context.Context, records []sdk.Record, raw []*kgo.Record, origins []int) (written int, err error) {
-	s.sinkMu.Lock()
-	defer s.sinkMu.Unlock()
-	defer s.calling("writing a batch")()
-	err = s.to.Put(ctx, records)
-	if _, partly := errors.AsType[partialError](err); err != nil && !partly && !sdk.IsRetriable(err) && ctx.Err() == nil && s.holds.err() == nil {
-		s.putErr = err
-	}
-	if written = len(records); err != nil {
-		if written = sdk.Written(err); written < 0 || written > len(records) {
-			written = 0
-		}
-	}
-	s.markWritten(records[:written])
-	if err == nil {
-		err = s.verifyPending(ctx)
-	} else {
-		s.verified.valid, s.verified.resume = 0, 0
-	}
-	held := s.holds.err()
-	if held == nil {
-		return written, err
-	}
-	if at := slices.IndexFunc(origins[:written], func(i int) bool { return s.holds.blocks(partitionOf(raw[i]), raw[i].Offset) }); at >= 0 {
-		written = at
-	}
-	return written, cmp.Or(err, held)
-}
-
-// partialError is the result of sdk.Partly.
-type partialError interface {
-	error
-	Written() int
 }
 
 // firstHeld returns the index of the first record that a hold blocks, or len(raw).
@@ -122,11 +77,17 @@ func (s *sinkRun) markAccepted(raw []*kgo.Record) {
 // convert converts consumed records to sink records. origins holds the index in all of each sink
 // record. It stops at a record that fails the task, and returns that record's index as converted.
 func (s *sinkRun) convert(ctx context.Context, all []*kgo.Record) (out []sdk.Record, origins []int, converted int, err error) {
-	slots := make([]sdk.Record, len(all)) // a record is large, so it is converted in place
+	ahead := s.ahead
+	s.ahead = decoded{}
+	slots := ahead.slots // a record is large, so it is converted in place
+	if len(slots) < len(all) {
+		slots = make([]sdk.Record, len(all))
+		copy(slots, ahead.slots[:len(ahead.raw)])
+	}
 	out, origins = slots[:0], make([]int, 0, len(all))
 	for i, raw := range all {
 		s.seen(raw.Topic)
-		r := &slots[len(out)]
+		r, key, value, headers := &slots[len(out)], slots[i].Key, slots[i].Value, slots[i].Headers
 		*r = sdk.Record{
 			Topic: raw.Topic, Partition: raw.Partition, Offset: raw.Offset, Time: raw.Timestamp, Origin: raw,
 			From: partitionOf(raw), TopicID: s.topicIDs[raw.Topic],
@@ -140,7 +101,9 @@ func (s *sinkRun) convert(ctx context.Context, all []*kgo.Record) (out []sdk.Rec
 			continue
 		}
 		stage, keep := "HEADER_CONVERTER", true
-		if failed == nil {
+		if ahead.has(i, raw) {
+			r.Key, r.Value, r.Headers = key, value, headers
+		} else if failed == nil {
 			failed = s.attempt(ctx, 0, func() (err error) {
 				stage, err = s.decode(ctx, withoutMarker(raw, marker), r)
 				return err

@@ -22,6 +22,8 @@ const (
 	recordOverhead = 32
 	// batchOverhead is the size that a batch may have in addition to its records.
 	batchOverhead = 128
+	// recordBytesMax is the client's limit for a record, unless max.request.size is set.
+	recordBytesMax = 64 << 20
 )
 
 // producerOpts returns the client options that a sender requires. The window limits the size of a
@@ -32,7 +34,7 @@ const (
 // task.watchWrites reports a write that takes long.
 func producerOpts() []kgo.Opt {
 	return []kgo.Opt{
-		kgo.ProducerBatchMaxBytes(64 << 20), kgo.ProducerLinger(5 * time.Millisecond), topicchange.Option(),
+		kgo.ProducerBatchMaxBytes(recordBytesMax), kgo.ProducerLinger(5 * time.Millisecond), topicchange.Option(),
 	}
 }
 
@@ -46,6 +48,8 @@ type sender struct {
 	window  window
 	// isolate is the number of bytes for which each record is still sent alone.
 	isolate int
+	// growth is nil if the window keeps its size.
+	growth *growth
 
 	mu  sync.Mutex
 	err error // the first failure
@@ -65,6 +69,9 @@ func (s *sender) prepare(ctx context.Context, topic string, g topicGroup) error 
 			}
 		}
 	}
+	if s.growth != nil {
+		s.growth.batchBytes.Store(topic, s.window.capacity()+batchOverhead)
+	}
 	return nil
 }
 
@@ -81,8 +88,12 @@ func (s *sender) send(ctx context.Context, r *kgo.Record, done func(err error, a
 	}
 	if s.window.try(size) != nil {
 		s.stopLingering(ctx)
+		waited := s.growth.waiting(&s.window)
 		if err := s.window.enter(ctx, size); err != nil {
 			return false, err
+		}
+		if size < s.window.capacity() {
+			waited()
 		}
 	}
 	if err := s.failure(); err != nil {
@@ -90,8 +101,15 @@ func (s *sender) send(ctx context.Context, r *kgo.Record, done func(err error, a
 		return false, err
 	}
 	alone = size >= s.window.capacity()
+	client := s.client
+	if alone && s.growth != nil {
+		if client, err = s.growth.clientForLarge(); err != nil {
+			s.window.leave(size)
+			return false, err
+		}
+	}
 	writes := s.backlog.add()
-	s.client.Produce(r.Context, r, func(r *kgo.Record, err error) {
+	client.Produce(r.Context, r, func(r *kgo.Record, err error) {
 		writes.Add(-1)
 		defer s.window.leave(size)                       // only after the failure is visible to the next record
 		if err != nil && (alone || s.failure() == nil) { // not for each record of a rejected batch
@@ -105,6 +123,9 @@ func (s *sender) send(ctx context.Context, r *kgo.Record, done func(err error, a
 			}
 		}
 	})
+	if client != s.client { // callers flush only s.client
+		return alone, client.Flush(ctx)
+	}
 	return alone, nil
 }
 

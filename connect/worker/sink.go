@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/convert"
 	"github.com/moldau/moldau/connect/internal/tabletask"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/base/budget"
 	"github.com/moldau/moldau/internal/base/longlock"
 )
 
@@ -35,25 +34,32 @@ const (
 // sinkRun is the state of a running sink task.
 type sinkRun struct {
 	*task
-	client    *kgo.Client
-	to        sdk.SinkTask
-	table     tabletask.Sink // the same as to, or nil unless the task writes the table of a topic
-	began     clock.Mono
-	limit     batchLimit
-	lease     *lease
-	owned     context.Context     // canceled when the lease interrupts the task, but not when the task is stopped
-	draining  atomic.Bool         // the next flush must write all buffered records
-	finishing atomic.Bool         // the next flush is the last
-	drained   atomic.Bool         // draining has been requested at least once
-	topicIDs  map[string][16]byte // the IDs in the last fetch of each topic
-	missing   map[string]bool     // topics that do not exist
-	sinkMu    longlock.Lock       // serializes calls to the sink, since partitions may be revoked during the final flush
-	flushErr  error               // the permanent error of a Flush; guarded by sinkMu
-	putErr    error               // the error of a Put that left the sink in an unknown state; guarded by sinkMu
-	verified  verification        // guarded by sinkMu
-	flushed   atomic.Int64        // the clock.Mono at which the last flush ended
+	client     *kgo.Client
+	to         sdk.SinkTask
+	table      tabletask.Sink // the same as to, or nil unless the task writes the table of a topic
+	began      clock.Mono
+	limit      batchLimit
+	lanes      int // the number of calls of Put that may run at a time
+	lease      *lease
+	owned      context.Context     // canceled when the lease interrupts the task, but not when the task is stopped
+	draining   atomic.Bool         // the next flush must write all buffered records
+	finishing  atomic.Bool         // the next flush is the last
+	drained    atomic.Bool         // draining has been requested at least once
+	topicIDs   map[string][16]byte // the IDs in the last fetch of each topic
+	missing    map[string]bool     // topics that do not exist
+	sinkMu     longlock.Lock       // serializes calls to the sink, since partitions may be revoked during the final flush
+	verifyMu   longlock.Lock       // serializes the verifications of concurrent calls of Put
+	flushErr   error               // the permanent error of a Flush; guarded by sinkMu
+	putErr     error               // the error of a Put that left the sink in an unknown state; guarded by sinkMu
+	verified   verification        // guarded by sinkMu
+	partitions atomic.Int32        // the number of assigned partitions
+	flushed    atomic.Int64        // the clock.Mono at which the last flush ended
 
 	// Only the polling goroutine uses these fields.
+	polled               polled
+	fetchSize            fetchSize
+	carried              *budget.Account // see mayCarry; nil before its first use
+	ahead                decoded
 	copies               map[string]sdk.Copy
 	cleanups             map[string]cleanup
 	heads, starts        map[string]*topicHeads // at the committed offsets, and at the log start offsets
@@ -81,7 +87,11 @@ func newSinkRun(t *task) *sinkRun {
 	interval := t.plan.consumerMillis("max.poll.interval.ms", pollInterval)
 	s := &sinkRun{
 		task: t, topicIDs: map[string][16]byte{}, missing: map[string]bool{}, began: t.Clock.Mono(), resumed: map[sdk.TopicPartition]int64{},
-		limit: batchLimit{int(t.plan.consumerNumber("max.poll.records", pollRecordsMax)), interval / 10},
+		limit: batchLimit{
+			recordsUsual: int(t.plan.consumerNumber("max.poll.records", pollRecordsUsual)),
+			recordsMax:   int(t.plan.consumerNumber("max.poll.records", pollRecordsMax)), duration: interval / 10,
+		},
+		lanes: 1,
 		lease: &lease{clock: t.Clock, session: t.plan.consumerMillis("session.timeout.ms", sessionTimeout), rebalance: interval},
 		next:  map[sdk.TopicPartition]int64{}, offered: map[sdk.TopicPartition]int64{}, done: map[sdk.TopicPartition]int64{},
 	}
@@ -118,6 +128,9 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 	}
 	defer func() { err = errors.Join(err, s.to.Close()) }()
 	defer s.closeProber()
+	if to, ok := s.to.(sdk.Concurrent); ok {
+		s.lanes = max(to.PutsMax(), 1)
+	}
 	if s.table, _ = s.to.(tabletask.Sink); s.table != nil {
 		if err := s.resumeTable(ctx); err != nil {
 			return err
@@ -139,6 +152,10 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 		kgo.OnOffsetsFetched(s.offsetsFetched),
 		kgo.AlwaysRetryEOF(), // the worker's security settings work, so a broker that closes a new connection is stopping
 	}
+	if t.plan.consumerNumber("max.partition.fetch.bytes", 0) == 0 {
+		s.fetchSize = newFetchSize(s.lanes)
+		opts = append(opts, kgo.FetchMaxPartitionBytes(s.fetchSize.bytes))
+	}
 	if pattern := t.plan.Common.Text("topics.regex"); pattern != "" {
 		translated, err := sdk.ParseRegex(pattern)
 		if err != nil {
@@ -154,6 +171,11 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 	defer r.CloseClient(s.client)
 	defer s.client.AllowRebalance() // only after the last commit, which a rebalance would reject
 	defer s.forget()
+	defer func() {
+		if s.carried != nil {
+			s.carried.Close()
+		}
+	}()
 	go s.lease.watch(s.owned)
 	r.writes.Store(s)
 	defer r.writes.Store(nil)
@@ -183,31 +205,10 @@ func (s *sinkRun) finish() error {
 	return s.flushOwned(last)
 }
 
-// step delivers the available records and flushes periodically.
+// step delivers a batch and flushes periodically.
 func (s *sinkRun) step(ctx context.Context) error {
-	s.lease.setBlocked(false)
-	s.client.AllowRebalance()
-	wait, cancel := context.WithCancel(ctx)
-	duration := s.pollDuration()
-	go func() {
-		s.Clock.Sleep(duration, wait.Done())
-		cancel()
-	}()
-	fetches := s.client.PollRecords(wait, s.batch)
-	cancel()
-	for _, f := range fetches.Errors() {
-		switch {
-		case errors.Is(f.Err, context.Canceled), errors.Is(f.Err, context.DeadlineExceeded):
-		case isRebalance(f.Err): // the client has called lost
-			s.log.Warn("the task has lost its partitions and rejoins its group", "error", f.Err)
-		case errors.Is(f.Err, kerr.UnknownTopicOrPartition): // the topic may be created later
-			if !s.missing[f.Topic] {
-				s.missing[f.Topic] = true
-				s.log.Warn("the topic does not exist yet", "topic", f.Topic)
-			}
-		default:
-			return fmt.Errorf("read topic %s: %w", f.Topic, s.access().explainDenied(f.Err, acl.Read, f.Topic))
-		}
+	if err := s.poll(ctx); err != nil {
+		return err
 	}
 	s.mu.Lock()
 	joined, member, left := s.joined, s.member, s.left
@@ -216,13 +217,11 @@ func (s *sinkRun) step(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	fetches.EachTopic(func(t kgo.FetchTopic) { s.topicIDs[t.Topic] = t.TopicID })
 	err := s.checkRollbacks(ctx)
 	if err != nil {
 		return err
 	}
-	s.polledMs = s.Clock.Wall()
-	records, stop := s.admit(ctx, fetches)
+	records, stop := s.admit(ctx, s.polled.take(s.batch, s.lanes))
 	if len(records) > 0 {
 		if err := s.owning(ctx, func() error { return s.putTimed(ctx, records) }); err != nil {
 			return err
@@ -264,10 +263,18 @@ func (s *sinkRun) putTimed(ctx context.Context, records []*kgo.Record) error {
 	return err
 }
 
-func (s *sinkRun) assigned(context.Context, *kgo.Client, map[string][]int32) {
+func (s *sinkRun) assigned(_ context.Context, _ *kgo.Client, added map[string][]int32) {
+	s.partitions.Add(countPartitions(added))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.joined, s.member = true, true
+}
+
+func countPartitions(byTopic map[string][]int32) (n int32) {
+	for _, partitions := range byTopic { //det:ok a sum
+		n += int32(len(partitions))
+	}
+	return n
 }
 
 // hasTopics reports whether a topic of the sink exists. The client does not join the group before that.
@@ -284,6 +291,7 @@ func (s *sinkRun) revoked(_ context.Context, _ *kgo.Client, gone map[string][]in
 	if len(gone) == 0 {
 		return
 	}
+	s.partitions.Add(-countPartitions(gone))
 	s.mu.Lock()
 	nothing := len(s.next) == 0
 	s.mu.Unlock()
@@ -304,6 +312,7 @@ func (s *sinkRun) revoked(_ context.Context, _ *kgo.Client, gone map[string][]in
 // lost handles partitions that another task may already own. The task restarts if that is the only way
 // to keep their records from being written.
 func (s *sinkRun) lost(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
+	s.partitions.Add(-countPartitions(gone))
 	_, closesPartitions := s.to.(sdk.PartitionCloser)
 	if s.uncommitted() && (!closesPartitions || s.lease.addWriters(0) > 0) {
 		s.lease.interrupt(errEvicted)

@@ -62,7 +62,13 @@ func (r *run) source(ctx context.Context, t *task) (err error) {
 		}
 		opts = append(opts, kgo.TransactionalID(fmt.Sprintf("%s-%s", r.Group, r.id)), kgo.TransactionTimeout(s.every+endTime))
 	}
-	if s.client, err = r.Client(append(opts, t.plan.options("producer")...)...); err != nil {
+	opts = append(opts, t.plan.options("producer")...)
+	if !r.ExactlyOnce { // a transaction cannot span two clients
+		s.growth = newGrowth(r, opts)
+		defer s.growth.close()
+		opts = append(slices.Clip(opts), kgo.ProducerBatchMaxBytesFn(s.growth.batchLimit))
+	}
+	if s.client, err = r.Client(opts...); err != nil {
 		return err
 	}
 	defer r.CloseClient(s.client)
@@ -123,6 +129,7 @@ func (s *sourceRun) step(ctx context.Context) error {
 	if pause := s.nextPoll.Sub(s.Clock.Mono()); pause > 0 && !s.Clock.Sleep(pause, ctx.Done()) {
 		return nil
 	}
+	s.growth.review(&s.window)
 	records, err := s.poll(ctx)
 	if err != nil {
 		return err

@@ -106,6 +106,8 @@ func (s *sinkRun) verificationSuspended() bool { return s.Clock.Mono() < s.verif
 
 // verifyBeforeWrite implements sdk.Task.Verify. The worker's call of the sink holds sinkMu.
 func (s *sinkRun) verifyBeforeWrite(ctx context.Context, all bool) error {
+	s.verifyMu.Lock()
+	defer s.verifyMu.Unlock()
 	receipts, pending := s.currentReceipts(all)
 	if !all && (!pending && s.Clock.Mono() < s.verified.valid || s.verificationSuspended()) {
 		return s.verified.loss

@@ -24,6 +24,15 @@ type Size struct {
 // Memory returns the memory for the decoded records.
 func (s Size) Memory() int { return s.Bytes + s.records*recordBytes + s.headers*headerBytes }
 
+// Memory returns the memory for one decoded record.
+func Memory(r *kgo.Record) int {
+	size := Size{Bytes: len(r.Key) + len(r.Value), records: 1, headers: len(r.Headers)}
+	for _, h := range r.Headers {
+		size.Bytes += len(h.Key) + len(h.Value)
+	}
+	return size.Memory()
+}
+
 func (s Size) plus(more Size) Size {
 	return Size{s.Bytes + more.Bytes, s.records + more.records, s.headers + more.headers}
 }
