@@ -15,6 +15,8 @@ import (
 	"github.com/moldau/moldau/internal/httpclient"
 )
 
+const inFlightKey = "max.in.flight.requests"
+
 // Sink returns the connector that sends records to an HTTP endpoint.
 func Sink() *sdk.Connector {
 	return &sdk.Connector{
@@ -25,6 +27,7 @@ func Sink() *sdk.Connector {
 			{Name: "request.method", Default: "POST", OneOf: []string{"POST", "PUT", "PATCH", "DELETE"}, Doc: "The HTTP request method."},
 			{Name: "request.body.format", Default: "json", OneOf: []string{"json", "string"}, Doc: "Whether a string value is encoded as JSON or sent unchanged. Without batches, string also sends bytes unchanged."},
 			{Name: "batch.max.size", Also: []string{"batching.max.size"}, Type: sdk.Number, Default: "1", Min: 1, Max: 1_000_000, Doc: "The maximum number of records per request. Batches are sent as a JSON array."},
+			{Name: inFlightKey, Type: sdk.Number, Default: "16", Min: 1, Max: 1000, Doc: "The maximum number of concurrent requests per task. The records of a partition are sent one request at a time."},
 			{Name: "headers", Also: []string{"http.headers.additional"}, Doc: "Additional HTTP headers, in the form Name:value|Name:value."},
 			{Name: "header.separator", Default: "|", Doc: "The separator between the entries of the headers property."},
 			{Name: "http.headers.content.type", Doc: "The value of the Content-Type header. The default depends on request.body.format."},
@@ -65,8 +68,16 @@ func isAddress(value string) error {
 type sink struct {
 	*caller
 	headers []pair
-	given   []sdk.Record // the records of the current Put
-	done    int          // number of those records that were sent or rejected
+}
+
+// PutsMax implements sdk.Concurrent.
+func (s *sink) PutsMax() int { return int(s.Config.Number(inFlightKey)) }
+
+// delivery is the state of one Put.
+type delivery struct {
+	*sink
+	given []sdk.Record
+	done  int // number of those records that were sent or rejected
 }
 
 // request is the HTTP request for one or more records.
@@ -77,12 +88,12 @@ type request struct {
 }
 
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
-	s.given, s.done = records, 0
-	err := s.put(ctx)
-	return sdk.Partly(s.done, err)
+	d := &delivery{sink: s, given: records}
+	err := d.put(ctx)
+	return sdk.Partly(d.done, err)
 }
 
-func (s *sink) put(ctx context.Context) error {
+func (s *delivery) put(ctx context.Context) error {
 	most := int(s.Config.Number("batch.max.size"))
 	var open *request
 	send := func() error {
@@ -184,7 +195,7 @@ func (s *sink) request(r *sdk.Record) (out *request, err error) {
 	return out, err
 }
 
-func (s *sink) send(ctx context.Context, r *request) error {
+func (s *delivery) send(ctx context.Context, r *request) error {
 	if s.Config.Number("batch.max.size") > 1 && r.method != http.MethodDelete {
 		r.body = append(append([]byte{'['}, r.body...), ']')
 	}
@@ -228,7 +239,7 @@ func (r *request) isRecordError(err error) bool {
 
 // reject rejects the record of a failed request. For a batch, it first determines which record is
 // invalid.
-func (s *sink) reject(ctx context.Context, r *request, reason error) error {
+func (s *delivery) reject(ctx context.Context, r *request, reason error) error {
 	if len(r.records) == 1 {
 		err := s.Reject(ctx, s.given[r.records[0]], reason)
 		if err == nil {

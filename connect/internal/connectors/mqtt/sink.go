@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -53,6 +54,8 @@ func (s *sink) connect(ctx context.Context) (err error) {
 
 func (s *sink) window(qos byte) int {
 	switch {
+	case qos == 0: // the broker limits only the messages that it must acknowledge
+		return math.MaxUint16
 	case s.conn.v5:
 		return s.conn.receiveMax
 	case qos == 2:

@@ -143,7 +143,8 @@ func (s *sink) applyResults(ctx context.Context, batch []*action, results []resu
 	for i, a := range batch {
 		switch r := &results[i]; {
 		case r.Status/100 == 2, r.Status == http.StatusNotFound && a.op == "delete":
-			a.outcome, s.last[a.record.From] = stored, r.Index
+			a.outcome = stored
+			s.setLastIndex(a.record.From, r.Index)
 		case r.Status == http.StatusConflict && a.version > 0 && s.Config.Lower("behavior.on.version.conflict") != "overwrite":
 			s.drop(a, "behavior.on.version.conflict", r.err())
 		case r.Status == http.StatusConflict && a.version > 0:

@@ -68,7 +68,7 @@ func (s *sink) Verify(ctx context.Context, receipts []sdk.Receipt) error {
 	for i, r := range receipts {
 		_ = json.Unmarshal([]byte(r.Text), &olds[i]) // the text of another sink names no index
 		if r.Written || r.Due {
-			names = append(names, url.PathEscape(olds[i].Index), url.PathEscape(s.last[r.From]))
+			names = append(names, url.PathEscape(olds[i].Index), url.PathEscape(s.lastIndex(r.From)))
 		}
 	}
 	slices.Sort(names)
@@ -87,9 +87,9 @@ func (s *sink) Verify(ctx context.Context, receipts []sdk.Receipt) error {
 		if err != nil {
 			return err
 		}
-		now, ok := stats.Indices[s.last[r.From]]
+		now, ok := stats.Indices[s.lastIndex(r.From)]
 		if r.Written && ok {
-			r.Text = s.receiptOf(s.last[r.From], now)
+			r.Text = s.receiptOf(s.lastIndex(r.From), now)
 		}
 	}
 	return nil

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/httpclient"
@@ -16,6 +18,8 @@ import (
 // responseBytesMax is the maximum size of a response. It allows 1 KiB for each document of the
 // largest batch.
 const responseBytesMax = 1 << 30
+
+const inFlightKey = "max.in.flight.requests"
 
 // Sink returns the connector that writes records as documents.
 func Sink() *sdk.Connector {
@@ -37,11 +41,12 @@ func Sink() *sdk.Connector {
 			{Name: "write.method", Also: []string{"index.write.method"}, Default: "insert", OneOf: []string{"insert", "upsert"}, Group: "Documents", Doc: "How to write documents. With upsert, fields are merged into the existing document."},
 			{Name: "batch.size", Type: sdk.Number, Default: "2000", Min: 1, Max: 1_000_000, Group: "Requests", Doc: "The maximum number of documents per request."},
 			{Name: "bulk.size.bytes", Type: sdk.Number, Default: "5242880", Min: 1, Max: 1 << 30, Group: "Requests", Doc: "The maximum size of a request that contains more than one document, in bytes."},
+			{Name: inFlightKey, Type: sdk.Number, Default: "5", Min: 1, Max: 1000, Group: "Requests", Doc: "The maximum number of concurrent requests per task. The records of a partition are sent one request at a time."},
 			{Name: "max.retries", Type: sdk.Number, Default: "5", Group: "Requests", Doc: "The maximum number of times to retry a request after a retriable error."},
 			{Name: "retry.backoff.ms", Type: sdk.Number, Default: "100", Min: 1, Max: 600_000, Group: "Requests", Doc: "The time to wait before the first retry, in milliseconds. It doubles with each retry."},
 			{Name: "read.timeout.ms", Type: sdk.Number, Default: "30000", Min: 1, Max: 3_600_000, Group: "Requests", Doc: "The maximum time to wait for a response, in milliseconds."},
 		},
-		NoEffect: []string{"schema.ignore", "topic.schema.ignore", "type.name", "max.in.flight.requests", "max.buffered.records", "linger.ms", "flush.timeout.ms", "connection.timeout.ms", "flush.synchronously", "connection.compression"},
+		NoEffect: []string{"schema.ignore", "topic.schema.ignore", "type.name", "max.buffered.records", "linger.ms", "flush.timeout.ms", "connection.timeout.ms", "flush.synchronously", "connection.compression"},
 		Always:   map[string]string{"compact.map.entries": "true", "drop.invalid.message": "false", "data.stream.enabled": "false", "data.stream.type": "none", "topic.key.ignore": "", "elastic.security.protocol": "PLAINTEXT"},
 		Check:    check, Copy: copyOf,
 		OpenSink: func(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) { return newSink(t), nil },
@@ -103,13 +108,32 @@ type sink struct {
 	servers []string
 	indexes map[string]string // per-topic overrides of index.name.format
 	client  *http.Client
-	last    map[sdk.TopicPartition]string // the index of each partition's last document, instead of its alias
+	server  atomic.Int64 // counts the changes to the next server
+
+	mu   sync.Mutex
+	last map[sdk.TopicPartition]string // the index of each partition's last document, instead of its alias
 }
 
-// request sends a request to the first server. After a failure, the next request goes to the next
+// PutsMax implements sdk.Concurrent.
+func (s *sink) PutsMax() int { return int(s.Config.Number(inFlightKey)) }
+
+func (s *sink) lastIndex(from sdk.TopicPartition) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.last[from]
+}
+
+func (s *sink) setLastIndex(from sdk.TopicPartition, index string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last[from] = index
+}
+
+// request sends a request to the current server. After a failure, the next request goes to the next
 // server.
 func (s *sink) request(ctx context.Context, method, path string, body []byte) (response []byte, status int, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(s.servers[0], "/")+path, bytes.NewReader(body))
+	server := s.server.Load()
+	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(s.servers[server%int64(len(s.servers))], "/")+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -119,7 +143,7 @@ func (s *sink) request(ctx context.Context, method, path string, body []byte) (r
 	}
 	resp, err := s.client.Do(req)
 	if err != nil {
-		s.servers = append(s.servers[1:len(s.servers):len(s.servers)], s.servers[0])
+		s.server.CompareAndSwap(server, server+1)
 		return nil, 0, sdk.Retriable(err)
 	}
 	defer resp.Body.Close()

@@ -3,6 +3,7 @@ package redis
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -41,10 +42,14 @@ return 0`
 // record the offset, the timestamp, the topic's digest, the time to live, the number of arguments for
 // XADD and those arguments. Redis does not roll a script back, so the script first checks that it can
 // write the position, and stores the position after every entry.
+//
+// A script that follows another in a pipeline must not move the position past the records of a script that has failed.
+// It therefore returns -1 and appends nothing unless the position is that of the preceding record.
 const streamScript = `local stored = redis.call('HGET', KEYS[2], ARGV[1]) or '-1 0 0'
 redis.call('HSET', KEYS[2], ARGV[1], stored)
 local last, time, topic = string.match(stored, '(%S+) (%S+) (%S+)')
-local i, skipped = 3, 0
+if ARGV[3] ~= '' and ARGV[3] ~= last .. ' ' .. topic then return -1 end
+local i, skipped = 4, 0
 while i <= #ARGV do
   local stop = i + 4 + ARGV[i + 4]
   local newer = tonumber(ARGV[i + 1]) > tonumber(time)
@@ -186,11 +191,16 @@ func (s *sink) positionOf(stream string, from sdk.TopicPartition, sameSlot bool)
 	return key, fmt.Sprintf("%s/%s/%d", s.Connector, from.Topic, from.Partition)
 }
 
-// appendEntries returns the command that appends entries from one partition to one stream.
-func (s *sink) appendEntries(from sdk.TopicPartition, entries []keyed) keyed {
+// appendEntries returns the command that appends entries from one partition to one stream. preceding is the
+// partition's previous entry in the same pipeline, or nil.
+func (s *sink) appendEntries(from sdk.TopicPartition, preceding command, entries []keyed) keyed {
 	stream := entries[0].key
 	positions, field := s.positionOf(stream, from, s.client.server.cluster || s.crossSlot[stream])
-	c := command{"EVAL", streamScript, "2", stream, positions, field, fmt.Sprint(s.Config.Number("redis.stream.maxlen"))}
+	c := command{"EVAL", streamScript, "2", stream, positions, field, fmt.Sprint(s.Config.Number("redis.stream.maxlen")), ""}
+	if preceding != nil {
+		c[len(c)-1] = preceding[0] + " " + preceding[2]
+	}
+	c = slices.Grow(c, len(entries)*len(entries[0].command))
 	for _, e := range entries {
 		c = append(c, e.command...)
 	}

@@ -238,6 +238,29 @@ func TestStreamPositions(t *testing.T) {
 	}
 }
 
+// In a pipeline, no script appends its records after an earlier script has failed.
+func TestStreamPipeline(t *testing.T) {
+	t.Parallel()
+	n, records := start(t), conntest.Numbered("t", 3*scriptRecordsMax)
+	for i := range records {
+		records[i].TopicID[7] = 2
+	}
+	task := conntest.OpenSink(t, Sink(), n.Config).(*sink)
+	if done, err := task.write(t.Context(), records); done != len(records) || err != nil {
+		t.Fatalf("one round trip has written %d records: %v", done, err)
+	}
+	for i := range records { // the first script fails, and the others have newer records
+		records[i].TopicID[7] = 4
+		if i >= scriptRecordsMax {
+			records[i].Time = records[i].Time.Add(24 * time.Hour)
+		}
+	}
+	err := task.Put(t.Context(), records)
+	if got := n.do("XLEN", "t").(int64); err == nil || got != int64(len(records)) {
+		t.Errorf("the stream has %d entries: %v", got, err)
+	}
+}
+
 func TestTimeToLive(t *testing.T) {
 	t.Parallel()
 	n := start(t)

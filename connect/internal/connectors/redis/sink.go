@@ -9,10 +9,11 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-// The limits of one pipeline or script. Redis serves no other client while it runs a script.
 const (
-	batchRecordsMax = 500
-	batchBytesMax   = 4 << 20
+	// scriptRecordsMax limits one script. Redis serves no other client while it runs a script.
+	scriptRecordsMax = 500
+	// batchBytesMax limits one pipeline.
+	batchBytesMax = 4 << 20
 )
 
 // sink is a task of the Redis sink.
@@ -24,6 +25,7 @@ type sink struct {
 	// crossSlot holds the streams whose hash of positions the server has rejected, because it is a cluster
 	// behind a proxy. Other streams keep the name under which their positions are stored.
 	crossSlot map[string]bool
+	repeating bool // the stream had received records of the last script, so a second script in the pipeline would not run
 	reported  bool // the task has logged that it skips records
 }
 
@@ -57,11 +59,11 @@ func (s *sink) batch(records []sdk.Record) (batch []keyed, err error) {
 	if s.kind == "stream" {
 		encode = s.entry
 	}
-	for size := 0; len(batch) < min(len(records), batchRecordsMax) && size < batchBytesMax; {
+	if s.repeating {
+		records = records[:min(len(records), scriptRecordsMax)]
+	}
+	for size := 0; len(batch) < len(records) && size < batchBytesMax; {
 		r := &records[len(batch)]
-		if s.kind == "stream" && (r.From != records[0].From || r.Topic != records[0].Topic) {
-			break
-		}
 		var k keyed
 		ttl, err := s.ttlOf(r)
 		if err == nil {
@@ -94,7 +96,7 @@ func (s *sink) write(ctx context.Context, records []sdk.Record) (int, error) {
 		return 1, nil
 	}
 	if s.kind == "stream" {
-		return s.writeStream(ctx, records[0].From, batch)
+		return s.writeStream(ctx, records, batch)
 	}
 	replies, err := s.client.run(ctx, batch)
 	if err != nil {
@@ -112,24 +114,47 @@ func (s *sink) write(ctx context.Context, records []sdk.Record) (int, error) {
 	return len(batch), nil
 }
 
-func (s *sink) writeStream(ctx context.Context, from sdk.TopicPartition, entries []keyed) (int, error) {
-	replies, err := s.client.run(ctx, []keyed{s.appendEntries(from, entries)})
-	if err == nil {
-		err = errorOf(replies[0])
+// writeStream appends the entries of the leading records with a pipeline of scripts.
+func (s *sink) writeStream(ctx context.Context, records []sdk.Record, entries []keyed) (done int, err error) {
+	type position struct {
+		from   sdk.TopicPartition
+		stream string
 	}
-	if hasCode(err, "CROSSSLOT") && !s.crossSlot[entries[0].key] {
-		s.crossSlot[entries[0].key] = true
-		return s.writeStream(ctx, from, entries)
+	var scripts []keyed
+	var ends []int
+	preceding := map[position]command{}
+	for start, end := 0, 0; start < len(entries); start = end {
+		at := position{records[start].From, entries[start].key}
+		for end < min(len(entries), start+scriptRecordsMax) && at == (position{records[end].From, entries[end].key}) {
+			end++
+		}
+		scripts, ends = append(scripts, s.appendEntries(at.from, preceding[at], entries[start:end])), append(ends, end)
+		preceding[at] = entries[end-1].command
 	}
-	if err != nil {
-		return 0, fmt.Errorf("cannot append to the stream %s: %w", entries[0].key, err)
+	replies, err := s.client.run(ctx, scripts)
+	for i, end := range ends {
+		from, stream := records[done].From, entries[done].key
+		if err == nil {
+			err = errorOf(replies[i])
+		}
+		if hasCode(err, "CROSSSLOT") && !s.crossSlot[stream] {
+			s.crossSlot[stream] = true
+			return done, nil
+		}
+		if err != nil {
+			return done, fmt.Errorf("cannot append to the stream %s: %w", stream, err)
+		}
+		skipped, _ := replies[i].AsInt64()
+		if s.repeating = skipped != 0; skipped < 0 {
+			return done, nil
+		}
+		s.streams[from], done = stream, end
+		if skipped > 0 && !s.reported {
+			s.reported = true
+			s.Logger.Warn("skipping records that the stream has already received; to load them again, use another connector name", "stream", stream, "topic", from.Topic, "partition", from.Partition)
+		}
 	}
-	s.streams[from] = entries[0].key
-	if skipped, _ := replies[0].AsInt64(); skipped > 0 && !s.reported {
-		s.reported = true
-		s.Logger.Warn("skipping records that the stream has already received; to load them again, use another connector name", "stream", entries[0].key, "topic", from.Topic, "partition", from.Partition)
-	}
-	return len(entries), nil
+	return done, nil
 }
 
 // Flush has no work, because Put waits for the replies.

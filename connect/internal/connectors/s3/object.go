@@ -46,10 +46,30 @@ func (o *object) checkOrigin(ctx context.Context) error {
 	if err != nil { // the object does not exist, or the optional permission to read it is missing
 		return nil
 	}
+	return o.mayReplace(other)
+}
+
+// mayReplace returns an error unless the other object with the same name has the same origin, or none.
+func (o *object) mayReplace(other string) error {
 	if other != "" && other != o.origin {
 		return fmt.Errorf("the object %s holds other records (its first record is %s, not %s): if the topic was recreated, change topics.dir or file.name.prefix; if a transform gives several topics one name, remove the transform", o.name, other, o.origin)
 	}
 	return nil
+}
+
+// claim keeps another partition from completing an object with the same name at the same time. checkOrigin would miss that.
+func (o *object) claim() (release func(), err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err := o.mayReplace(o.completing[o.name]); err != nil {
+		return nil, err
+	}
+	o.completing[o.name] = o.origin
+	return func() {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		delete(o.completing, o.name)
+	}, nil
 }
 
 // accepts reports whether the object can hold a value with schema s.
@@ -76,7 +96,7 @@ func (o *object) call(ctx context.Context, operation func(context.Context) error
 
 // part uploads the buffer as a part if it is large enough.
 func (o *object) part(ctx context.Context) error {
-	if int64(o.buffer.Len()) < o.Config.Number(o.vendor.partSizeKey) {
+	if int64(o.buffer.Len()) < o.partSize {
 		return nil
 	}
 	return o.call(ctx, func(ctx context.Context) error {
@@ -106,6 +126,11 @@ func (o *object) end(ctx context.Context) error {
 		}
 		o.closed = true
 	}
+	release, err := o.claim()
+	if err != nil {
+		return err
+	}
+	defer release()
 	if err := o.checkOrigin(ctx); err != nil {
 		return err
 	}

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,6 +43,36 @@ func TestObjectOfOtherRecords(t *testing.T) {
 				t.Error("the object was overwritten")
 			}
 		})
+	}
+}
+
+// Two partitions that complete an object with the same name at the same time must not overwrite each other.
+func TestConcurrentObjectsWithOneName(t *testing.T) {
+	bucket := sdktest.Bucket(t, "lake")
+	uploading, proceed := make(chan struct{}), make(chan struct{})
+	var puts atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut && puts.Add(1) == 1 {
+			close(uploading)
+			<-proceed
+		}
+		bucket.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	config, _ := sdk.NewConfig(s3.Sink().Config, lakeConfig(server.URL, "flush.size", "1"))
+	task, err := s3.Sink().OpenSink(t.Context(), &sdk.Task{Config: config, Now: time.Now})
+	if err != nil {
+		t.Fatal(err)
+	}
+	first := make(chan error, 1)
+	go func() { first <- task.Put(t.Context(), numbered(1, 1)) }()
+	<-uploading
+	other := numbered(1, 2)
+	other[0].From.Topic = "other"
+	err = task.Put(t.Context(), other)
+	close(proceed)
+	if failed := <-first; failed != nil || err == nil || !strings.Contains(err.Error(), "holds other records") {
+		t.Errorf("got the errors %v and %v", failed, err)
 	}
 }
 

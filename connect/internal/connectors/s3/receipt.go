@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/moldau/moldau/connect/internal/concurrent"
 	"github.com/moldau/moldau/connect/sdk"
 	objectstore "github.com/moldau/moldau/disk/object"
 )
@@ -22,43 +23,47 @@ const receiptFormat = "objects %q %d %q %d"
 // Verify implements sdk.Verifier. A receipt names a partition's last object and an earlier object. Lifecycle
 // rules and loaders delete the earlier object first, whereas an older copy of the bucket has only that object.
 func (s *sink) Verify(ctx context.Context, receipts []sdk.Receipt) error {
-	for i := range receipts {
-		r := &receipts[i]
-		newest, renew := s.completed[r.From]
-		if !r.Due && !renew {
-			continue
-		}
-		var first, last stored
-		_, invalid := fmt.Sscanf(r.Text, receiptFormat, &first.name, &first.at, &last.name, &last.at)
-		if invalid != nil {
-			first, last = stored{}, stored{}
-		}
-		hasLast, err := s.exists(ctx, last.name)
-		hasFirst := hasLast
-		if err == nil && first != last && (r.Due || !hasLast || newest.at/refreshSeconds != last.at/refreshSeconds) {
-			hasFirst, err = s.exists(ctx, first.name)
-		}
-		if err != nil {
-			return err
-		}
-		switch {
-		case hasFirst && !hasLast && !mayExpireFirst(last, first, s.Now()):
-			r.Loss = fmt.Sprintf("the object %s is missing, although the earlier object %s exists", last.name, first.name)
-			last = first
-		case !hasLast:
-			first, last = newest.first, newest.first
-		case !hasFirst:
-			first = last
-		}
-		if renew {
-			last = newest.stored
-		}
-		r.Text = ""
-		if last.name != "" {
-			r.Text = fmt.Sprintf(receiptFormat, first.name, first.at, last.name, last.at)
-		}
+	err := concurrent.Worst(concurrent.Each(len(receipts), requestsMax, func(i int) error { return s.verify(ctx, &receipts[i]) }))
+	if err == nil {
+		clear(s.completed)
 	}
-	clear(s.completed)
+	return err
+}
+
+func (s *sink) verify(ctx context.Context, r *sdk.Receipt) error {
+	newest, renew := s.completed[r.From]
+	if !r.Due && !renew {
+		return nil
+	}
+	var first, last stored
+	_, invalid := fmt.Sscanf(r.Text, receiptFormat, &first.name, &first.at, &last.name, &last.at)
+	if invalid != nil {
+		first, last = stored{}, stored{}
+	}
+	hasLast, err := s.exists(ctx, last.name)
+	hasFirst := hasLast
+	if err == nil && first != last && (r.Due || !hasLast || newest.at/refreshSeconds != last.at/refreshSeconds) {
+		hasFirst, err = s.exists(ctx, first.name)
+	}
+	if err != nil {
+		return err
+	}
+	switch {
+	case hasFirst && !hasLast && !mayExpireFirst(last, first, s.Now()):
+		r.Loss = fmt.Sprintf("the object %s is missing, although the earlier object %s exists", last.name, first.name)
+		last = first
+	case !hasLast:
+		first, last = newest.first, newest.first
+	case !hasFirst:
+		first = last
+	}
+	if renew {
+		last = newest.stored
+	}
+	r.Text = ""
+	if last.name != "" {
+		r.Text = fmt.Sprintf(receiptFormat, first.name, first.at, last.name, last.at)
+	}
 	return nil
 }
 
@@ -72,6 +77,8 @@ type completion struct {
 }
 
 func (s *sink) markCompleted(from sdk.TopicPartition, name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	c := s.completed[from]
 	c.stored = stored{name, s.Now().Unix()}
 	if c.first.name == "" {

@@ -7,9 +7,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 
+	"github.com/moldau/moldau/connect/internal/concurrent"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/httpclient/blob"
 )
@@ -21,18 +23,25 @@ const (
 	nameBytesMax = 1024
 	// partsMax is S3's limit for the number of parts of an upload.
 	partsMax = 10_000
+	// requestsMax is the number of partitions that a task writes at a time, and of the objects that a partition completes at a time.
+	requestsMax = 16
 )
 
 type sink struct {
 	*sdk.Task
-	vendor      vendor
-	to          blob.Writer
-	release     func()
-	partitioner *partitioner
-	format      *format
-	names       template // nil for Confluent's object names
-	partitions  map[sdk.TopicPartition]*partitionState
-	completed   map[sdk.TopicPartition]completion
+	vendor              vendor
+	to                  blob.Writer
+	release             func()
+	partitioner         *partitioner
+	format              *format
+	names               template // nil for Confluent's object names
+	flushSize, partSize int64
+	rotateEvery         time.Duration
+
+	mu         sync.Mutex // guards the maps during Put and Flush
+	partitions map[sdk.TopicPartition]*partitionState
+	completed  map[sdk.TopicPartition]completion
+	completing map[string]string // the origin of each object that is being completed, by name
 }
 
 // partitionState holds the offsets and open objects of a topic partition.
@@ -55,28 +64,41 @@ func newSink(ctx context.Context, t *sdk.Task, v vendor) (*sink, error) {
 	}
 	f, err := newPartitioner(t)
 	s := &sink{Task: t, vendor: v, to: to, release: release, partitioner: f, format: newFormat(t.Config, v), partitions: map[sdk.TopicPartition]*partitionState{}}
-	s.completed = map[sdk.TopicPartition]completion{}
+	s.completed, s.completing = map[sdk.TopicPartition]completion{}, map[string]string{}
+	s.flushSize, s.partSize = t.Config.Number("flush.size"), t.Config.Number(v.partSizeKey)
+	s.rotateEvery = t.Config.Millis("rotate.interval.ms")
 	if err == nil && isAivens(t.Config) {
 		s.names, err = aivenTemplate(t.Config, s.format.extension)
 	}
 	return s, err
 }
 
+// PutsMax implements sdk.Concurrent.
+func (s *sink) PutsMax() int { return requestsMax }
+
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
+	var p *partitionState
 	for i := range records {
-		if err := s.put(ctx, &records[i]); err != nil {
+		if p == nil || p.from != records[i].From {
+			p = s.partitionOf(&records[i])
+		}
+		if err := s.put(ctx, p, &records[i]); err != nil {
 			return sdk.Partly(i, err)
 		}
 	}
 	return nil
 }
 
-func (s *sink) put(ctx context.Context, r *sdk.Record) error {
-	p := s.partitions[r.From]
-	if p == nil {
-		p = &partitionState{from: r.From, next: r.Offset, safe: r.Offset, objects: map[string]*object{}}
-		s.partitions[r.From] = p
+func (s *sink) partitionOf(r *sdk.Record) *partitionState {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.partitions[r.From] == nil {
+		s.partitions[r.From] = &partitionState{from: r.From, next: r.Offset, safe: r.Offset, objects: map[string]*object{}}
 	}
+	return s.partitions[r.From]
+}
+
+func (s *sink) put(ctx context.Context, p *partitionState, r *sdk.Record) error {
 	if r.Offset < p.next { // an earlier attempt accepted the record, but failed to upload
 		return s.endIfFull(ctx, p)
 	}
@@ -96,7 +118,7 @@ func (s *sink) put(ctx context.Context, r *sdk.Record) error {
 	} else if o == nil {
 		s.Skip(*r, "behavior.on.null.values=ignore")
 	}
-	p.next, p.full = r.Offset+1, p.records >= s.Config.Number("flush.size")
+	p.next, p.full = r.Offset+1, p.records >= s.flushSize
 	if o != nil {
 		if err := o.part(ctx); err != nil {
 			return err
@@ -107,7 +129,7 @@ func (s *sink) put(ctx context.Context, r *sdk.Record) error {
 
 // startsObject reports whether the open objects of a partition must be completed before a record.
 func (s *sink) startsObject(p *partitionState, r *sdk.Record, directory string) bool {
-	if every := s.Config.Millis("rotate.interval.ms"); every > 0 && p.records > 0 && r.Time.Sub(p.first) >= every {
+	if s.rotateEvery > 0 && p.records > 0 && r.Time.Sub(p.first) >= s.rotateEvery {
 		return true
 	}
 	if o := p.objects[directory]; o != nil {
@@ -203,13 +225,18 @@ func (s *sink) end(ctx context.Context, p *partitionState) error {
 			return err
 		}
 	}
-	for len(p.order) > 0 {
-		if err := p.objects[p.order[0]].end(ctx); err != nil {
-			return err
+	errs := concurrent.Each(len(p.order), requestsMax, func(i int) error { return p.objects[p.order[i]].end(ctx) })
+	var failed []string
+	for i, directory := range p.order {
+		if errs[i] != nil {
+			failed = append(failed, directory)
+			continue
 		}
-		s.markCompleted(p.from, p.objects[p.order[0]].name)
-		delete(p.objects, p.order[0])
-		p.order = p.order[1:]
+		s.markCompleted(p.from, p.objects[directory].name)
+		delete(p.objects, directory)
+	}
+	if p.order = failed; failed != nil {
+		return concurrent.Worst(errs)
 	}
 	p.safe, p.records, p.full = p.next, 0, false
 	return nil
@@ -220,13 +247,17 @@ func (s *sink) end(ctx context.Context, p *partitionState) error {
 func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) {
 	out := map[sdk.TopicPartition]int64{}
 	every := s.Config.Millis("rotate.schedule.interval.ms")
-	for at, p := range s.partitions { //det:ok the entries are independent
+	var due []*partitionState
+	for _, p := range s.partitions { //det:ok the entries are independent
 		if p.full || every > 0 && p.records > 0 && s.Now().Sub(p.since) >= every {
 			p.full = true // some objects may be closed already if the upload fails
-			if err := s.end(ctx, p); err != nil {
-				return nil, err
-			}
+			due = append(due, p)
 		}
+	}
+	if err := concurrent.Worst(concurrent.Each(len(due), requestsMax, func(i int) error { return s.end(ctx, due[i]) })); err != nil {
+		return nil, err
+	}
+	for at, p := range s.partitions { //det:ok the entries are independent
 		if p.records == 0 {
 			p.safe = p.next // skipped records, such as tombstones
 		}

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/moldau/moldau/connect/internal/connectors/internal/hosted"
@@ -22,6 +23,8 @@ import (
 // prefix may be a normalized number or date.
 const truncatedMin = 32
 
+const inFlightKey = "max.in.flight.requests"
+
 // invalid is an error that the record causes.
 type invalid struct{ error }
 
@@ -31,6 +34,36 @@ type sink struct {
 	table   *table
 	ignored []string
 	validID *regexp.Regexp
+
+	// idle holds the sessions that no Put uses, the most recent one last.
+	mu   sync.Mutex
+	idle []*table
+}
+
+// writer is the state of one Put.
+type writer struct {
+	*sink
+	table *table
+}
+
+// PutsMax implements sdk.Concurrent.
+func (s *sink) PutsMax() int { return int(s.Config.Number(inFlightKey)) }
+
+func (s *sink) takeSession() *table {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.idle) == 0 {
+		return s.table.newSession()
+	}
+	last := s.idle[len(s.idle)-1]
+	s.idle = s.idle[:len(s.idle)-1]
+	return last
+}
+
+func (s *sink) returnSession(t *table) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.idle = append(s.idle, t)
 }
 
 func copyOf(c *sdk.Config, _ string) sdk.Copy {
@@ -42,8 +75,10 @@ func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 }
 
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
+	w := writer{s, s.takeSession()}
+	defer s.returnSession(w.table)
 	for i, r := range records {
-		err := retry(ctx, s.Task, func() error { return s.write(ctx, r) })
+		err := retry(ctx, s.Task, func() error { return w.write(ctx, r) })
 		if e := hosted.AsError(err); e.Status == http.StatusForbidden && (strings.Contains(e.Message, "Data Policy") || strings.Contains(e.Message, "Business Rule") || strings.Contains(e.Message, "Error during")) {
 			err = invalid{err} // an ACL, by contrast, may apply to all records
 		}
@@ -57,7 +92,7 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 	return nil
 }
 
-func (s *sink) write(ctx context.Context, r sdk.Record) error {
+func (s writer) write(ctx context.Context, r sdk.Record) error {
 	id, fields, err := s.parse(r)
 	switch {
 	case err != nil:
@@ -87,7 +122,7 @@ func missing(err error) bool {
 }
 
 // checkAbsent distinguishes a missing row from a row that ACLs hide.
-func (s *sink) checkAbsent(ctx context.Context, id string) error {
+func (s writer) checkAbsent(ctx context.Context, id string) error {
 	_, exists, err := s.table.find(ctx, id)
 	if exists {
 		return invalid{fmt.Errorf("an ACL denies access to row %s", id)}
@@ -96,7 +131,7 @@ func (s *sink) checkAbsent(ctx context.Context, id string) error {
 }
 
 // insert creates a row, unless an earlier attempt has created it.
-func (s *sink) insert(ctx context.Context, id string, fields map[string]string) (stored row, err error) {
+func (s writer) insert(ctx context.Context, id string, fields map[string]string) (stored row, err error) {
 	fields["sys_id"] = id
 	_, err = s.table.do(ctx, http.MethodPost, "", url.Values{}, fields, &stored)
 	if e := hosted.AsError(err); e.Code != "" && (e.Status == http.StatusForbidden || e.Status == http.StatusBadRequest) {
@@ -110,7 +145,7 @@ func (s *sink) insert(ctx context.Context, id string, fields map[string]string) 
 	return stored, err
 }
 
-func (s *sink) remove(ctx context.Context, id string) error {
+func (s writer) remove(ctx context.Context, id string) error {
 	_, err := s.table.do(ctx, http.MethodDelete, id, url.Values{}, nil, nil)
 	if missing(err) {
 		return s.checkAbsent(ctx, id)

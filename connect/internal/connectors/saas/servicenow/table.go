@@ -59,6 +59,14 @@ func newTable(c *sdk.Config, now func() time.Time) *table {
 	return t
 }
 
+// newSession returns a client of the same table that shares the connections and the token, but not the session.
+// An instance runs the requests of one session one at a time.
+func (t *table) newSession() *table {
+	other := *t
+	other.cookies = map[string]*http.Cookie{}
+	return &other
+}
+
 func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 	if c.Text(userKey)+c.Text(clientKey)+c.Text(apiKeyKey) == "" {
 		return []sdk.Problem{{Key: userKey, Text: fmt.Sprintf("set %s and %s, or %s and %s, or %s", userKey, passwordKey, clientKey, secretKey, apiKeyKey)}}
