@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/bench/compare"
+	"github.com/moldau/moldau/bench/connectors"
 	"github.com/moldau/moldau/bench/load"
 	"github.com/moldau/moldau/bench/nexmark"
 	"github.com/moldau/moldau/bench/warm"
@@ -37,6 +38,7 @@ const (
 	partTransactions = "transactions"
 	partTiered       = "tiered"
 	partMirrors      = "mirrors"
+	partConnectors   = "connectors"
 	partShares       = "shares"
 	partOrdered      = "ordered"
 	partGuarded      = "guarded"
@@ -61,7 +63,7 @@ type options struct {
 	checking   bool             // run only a regression check against the baseline
 	scenarios  []load.Scenario  // for the compare part
 	cluster    []load.Scenario  // for the cluster part
-	cases      []string         // for the failover, groups, compact, streams, guarded and nexmark parts
+	cases      []string         // for the failover, groups, compact, streams, guarded, connectors and nexmark parts
 	scale      float64
 	stateGB    float64 // for the streams part
 	rounds     int
@@ -72,6 +74,7 @@ type options struct {
 	sync       bool
 	profile    time.Duration
 	duration   time.Duration // for soak, and for steady on one CPU; the run on all CPUs takes a third of it
+	delay      time.Duration // for the connectors part
 	quick      bool
 	data       string
 }
@@ -88,7 +91,8 @@ func parseOptions(args []string) (options, error) {
 	only := f.String("only", "", "comma-separated parts to run: "+strings.Join(allParts(), ", ")+" (default: all)")
 	names := f.String("scenarios", "", "comma-separated loads for the production, defaults, latency, decoders, "+
 		"compare and cluster parts: "+strings.Join(scenarioNames(), ",")+" (default: all)")
-	cases := f.String("cases", "", "comma-separated cases for the failover, groups, compact, streams, guarded and nexmark parts: "+strings.Join(allCases(), ",")+" (default: all)")
+	cases := f.String("cases", "", "comma-separated cases for the failover, groups, compact, streams, guarded, "+
+		"connectors and nexmark parts: "+strings.Join(allCases(), ",")+" (default: all)")
 	drivers := f.String("drivers", "", "comma-separated clients for the defaults part: replay,franz,java (default: all)")
 	nodes := f.String("nodes", "", "comma-separated cluster sizes for the defaults and latency parts and for -baseline: 1,3 (default: both)")
 	also := f.String("also", "", "comma-separated further systems for the defaults and latency parts: flush for Kafka with flush.messages=1, os, or trusted for moldau.compression.validate=false")
@@ -107,6 +111,7 @@ func parseOptions(args []string) (options, error) {
 	f.BoolVar(&o.sync, "sync", true, "also measure Moldau with sync durability")
 	f.DurationVar(&o.profile, "profile", 0, "duration of a CPU profile of Moldau under each load, taken in a separate run")
 	f.DurationVar(&o.duration, "duration", 30*time.Minute, "duration of the soak part, and of the steady part on one CPU; the steady run on all CPUs takes a third of it")
+	f.DurationVar(&o.delay, "delay", 0, "time that the connectors part adds to each round trip, such as 30ms")
 	f.BoolVar(&o.quick, "quick", false, "smoke run: small amounts, one round, no target checks")
 	f.StringVar(&o.data, "data", "", "data directory for the servers, on the disk to measure (default: out/bench/data)")
 	if err := f.Parse(args); err != nil {
@@ -123,8 +128,8 @@ func parseOptions(args []string) (options, error) {
 	if o.rounds < 1 || o.retries < 0 || o.scale <= 0 || o.stateGB <= 0 || *others <= 0 {
 		return o, fmt.Errorf("-rounds, -scale, -state-gb and -others-max must be positive, and -retries must not be negative")
 	}
-	if *lag < 0 || o.warm.Min < 0 || o.warm.Max < o.warm.Min {
-		return o, fmt.Errorf("-lag and -warm must not be negative, and -warm-max must be at least -warm")
+	if min(*lag, o.delay, o.warm.Min) < 0 || o.warm.Max < o.warm.Min {
+		return o, fmt.Errorf("-lag, -delay and -warm must not be negative, and -warm-max must be at least -warm")
 	}
 	o.othersMax, o.checking = *others/100, o.baseline != "" && *only == ""
 	var err error
@@ -177,12 +182,14 @@ func allParts() []string {
 		partProduction, partDefaults, partLatency, partLimited, partDecoders, partSoak, partCompare,
 		partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover,
 		partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares, partOrdered,
-		partTiered, partMirrors, partGuarded, partNexmark, partNexmarkDefaults, partNexmarkPartitions, partNexmarkLive,
+		partTiered, partMirrors, partConnectors, partGuarded,
+		partNexmark, partNexmarkDefaults, partNexmarkPartitions, partNexmarkLive,
 	}
 }
 
 func allCases() []string {
-	return slices.Concat(failoverCases(), groupsCases(), compactCases(), streamsCases(), guardedCases(), nexmark.Queries())
+	return slices.Concat(failoverCases(), groupsCases(), compactCases(), streamsCases(), guardedCases(),
+		connectors.Cases(), nexmark.Queries())
 }
 
 // pick parses a comma-separated list of names, which must all be in known. It returns known if text

@@ -8,8 +8,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -65,14 +63,5 @@ func (f *flink) clean(context.Context) error { return f.request("") }
 // cpu excludes the JIT compilers and the main thread, which plans the query. A long job would amortize
 // their work, and its variation would hide the cost of a cheap query.
 func (f *flink) cpu() (time.Duration, error) {
-	fs, pid := proc.Real(), f.cmd.Process.Pid
-	total, err := fs.Process(pid)
-	names, _ := filepath.Glob(filepath.Join(fs.Dir, strconv.Itoa(pid), "task", "*", "comm")) // the pattern is valid
-	for _, path := range names {
-		if name, _ := os.ReadFile(path); string(name) == "java\n" || strings.Contains(string(name), " CompilerThre") { // other threads may have exited
-			thread, threadErr := fs.Process(pid, "task", filepath.Base(filepath.Dir(path)))
-			total.CPU, err = total.CPU-thread.CPU, errors.Join(err, threadErr)
-		}
-	}
-	return total.CPU, err
+	return proc.Real().WithoutCompilers(f.cmd.Process.Pid)
 }

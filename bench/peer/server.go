@@ -35,6 +35,7 @@ type Spec struct {
 	Name, Addr, HTTP, Data string
 	Command                []string
 	Env                    []string
+	Attributes             *syscall.SysProcAttr // may be nil
 }
 
 // Start executes the command and returns immediately.
@@ -45,6 +46,7 @@ func Start(spec Spec) (*Server, error) {
 	}
 	s.cmd = exec.Command(spec.Command[0], spec.Command[1:]...)
 	s.cmd.Env = append(os.Environ(), spec.Env...)
+	s.cmd.SysProcAttr = spec.Attributes
 	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
 	s.Exec = time.Now()
 	if err := s.cmd.Start(); err != nil {
