@@ -113,7 +113,7 @@ func (t *task) openDeadLetters(ctx context.Context, topic string) error {
 	if t.deadLetters != nil {
 		return nil
 	}
-	client, err := t.Client(slices.Concat(producerOpts(), []kgo.Opt{kgo.ClientID("connector-dlq-producer-" + t.id.String())}, t.plan.options("producer"))...)
+	client, err := t.Client(slices.Concat(producerOpts(), []kgo.Opt{t.id.clientID("connector-dlq-producer-")}, t.plan.options("producer"))...)
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ const probeMetadataAge = 10 * time.Millisecond
 func (s *sinkRun) prober() (*kgo.Client, error) {
 	var err error
 	if s.probing == nil {
-		id := kgo.ClientID("connector-consumer-" + s.id.String())
+		id := s.id.clientID("connector-consumer-")
 		s.probing, err = s.Client(id, kgo.MetadataMinAge(probeMetadataAge))
 	}
 	return s.probing, err

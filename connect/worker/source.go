@@ -51,7 +51,7 @@ const endTime = time.Minute
 func (r *run) source(ctx context.Context, t *task) (err error) {
 	s := &sourceRun{task: t, sender: sender{account: t.access(), backlog: &t.unacknowledged}, pending: &tracker{}, flushed: r.Clock.Mono()}
 	s.formats = map[string]*keyFormats{}
-	opts := append(producerOpts(), kgo.ClientID("connector-producer-"+r.id.String()), kgo.RecordPartitioner(newPartitioner()))
+	opts := append(producerOpts(), r.id.clientID("connector-producer-"), kgo.RecordPartitioner(newPartitioner()))
 	if r.rejected { // the rejected record is in the first window after the stored offsets
 		s.isolate = windowBytes
 	}
