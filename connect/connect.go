@@ -27,16 +27,23 @@ func ServiceWith(custom ...*sdk.Connector) service.Definition {
 	def.Settings = append(def.Settings, service.Setting{
 		Name: pluginPath, Kind: service.List, Doc: "Directories with connector plugins in any language. Each plugin is a subdirectory with a plugin.json file.",
 	})
-	def.Settings = append(def.Settings, iceberg.WarehouseSettings()...)
+	def.Settings = slices.Concat(def.Settings, iceberg.WarehouseSettings(), iceberg.ExternalSettings())
 	def.Run = func(ctx context.Context, h *service.Host) error {
 		all, err := available(h, custom)
 		if err != nil {
 			return err
 		}
-		if h.Settings.Text(tables.WarehouseSetting) != "" {
+		if tables.HasBuiltin(h.Settings) {
 			return runWithCatalog(ctx, h, all)
 		}
-		return distributed.Service(all).Run(ctx, h)
+		if h.Settings.Text(tables.CatalogSetting) == "" {
+			return distributed.Service(all).Run(ctx, h)
+		}
+		sink, err := iceberg.ExternalTopicSink(h.Settings.Text)
+		if err != nil {
+			return err
+		}
+		return distributed.ServiceWith(all, &distributed.Tables{Sink: sink}).Run(ctx, h)
 	}
 	return def
 }

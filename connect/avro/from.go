@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -8,6 +9,9 @@ import (
 	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
 )
+
+// ErrRecursive reports a type that contains itself.
+var ErrRecursive = errors.New("contains itself, which Connect cannot represent")
 
 // SchemaOf returns the Connect schema for an Avro type.
 func SchemaOf(t *schema.AvroType) (*sdk.Schema, error) {
@@ -48,7 +52,7 @@ func schemaWithin(t *schema.AvroType, within map[*schema.AvroType]bool) (*sdk.Sc
 		return fromUnion(t, within)
 	case "record":
 		if within[t] {
-			return nil, fmt.Errorf("schema %s contains itself, which Connect cannot represent", t.FullName())
+			return nil, fmt.Errorf("schema %s %w", t.FullName(), ErrRecursive)
 		}
 		within[t] = true
 		defer delete(within, t)

@@ -9,8 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/connect/avro"
 	"github.com/moldau/moldau/connect/internal/tabletask"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
 )
@@ -31,11 +33,18 @@ type Detector struct {
 type readers struct {
 	registered map[schema.Type]format
 	embedded   Converter
+	// subject is that of TopicNameStrategy, and strategyProperty is the topic property that names another strategy.
+	subject, strategyProperty string
+	// admitted is nil unless the Detector is restricted. sharesNames then selects RecordNameStrategy.
+	admitted    map[recordType]bool
+	sharesNames bool
 }
 
 // NewDetector returns a Detector that uses the registry of the worker's converters, or else Options.Registry.
 func NewDetector(topic string, worker map[string]string, o Options) (d *Detector, err error) {
 	d = &Detector{topic: topic, plainKeys: map[serde.ID]bool{}}
+	d.key = readers{subject: topic + "-key", strategyProperty: schemaapi.KeyStrategyProperty}
+	d.value = readers{subject: topic + "-value", strategyProperty: schemaapi.ValueStrategyProperty}
 	values := RegistryProperties(worker)
 	if values["schema.registry.url"] == "" && o.Registry != nil {
 		values["schema.registry.url"] = ownRegistryURL
@@ -49,7 +58,7 @@ func NewDetector(topic string, worker map[string]string, o Options) (d *Detector
 	lossless, _ := sdk.NewConfig([]sdk.Key{uint64Key}, map[string]string{uint64Key.Name: "decimal"}) // valid
 	for _, part := range []*readers{&d.key, &d.value} {
 		part.registered = map[schema.Type]format{}
-		formats := []format{newAvroFormat(lossless), newJSONSchemaFormat(lossless), newProtobufFormat(lossless)}
+		formats := []format{newAvroFormat(lossless), &openJSONFormat{format: newJSONSchemaFormat(lossless)}, newProtobufFormat(lossless)}
 		for _, f := range formats {
 			part.registered[f.kind()] = f
 		}
@@ -83,7 +92,13 @@ func (d *Detector) HasSchemas(ctx context.Context, value []byte) (bool, error) {
 	if !errors.Is(err, tabletask.ErrUndecodable) {
 		return err == nil, err
 	}
-	return d.hasSubject(ctx, d.topic+"-value")
+	if errors.Is(err, errForeign) { // a binary table would hide the remedy, unless the value only resembles an ID
+		id, payload, _ := serde.Split(value, nil) // has succeeded before
+		if _, err := d.readRegistered(ctx, &readers{registered: d.value.registered}, id, payload); err == nil {
+			return true, nil
+		}
+	}
+	return d.hasSubject(ctx, d.value.subject)
 }
 
 // Value implements tabletask.Decoder.
@@ -95,7 +110,7 @@ func (d *Detector) Value(ctx context.Context, value []byte) (sdk.Data, error) {
 	case d.registry == nil:
 		return sdk.Data{}, undecodable(errors.New("the value may have a schema ID, but the worker has no registry"))
 	}
-	return d.readRegistered(ctx, d.value, id, payload)
+	return d.readRegistered(ctx, &d.value, id, payload)
 }
 
 // Key implements tabletask.Decoder.
@@ -103,7 +118,7 @@ func (d *Detector) Key(ctx context.Context, key []byte) (data sdk.Data, err erro
 	isRegistered, err := d.IsRegisteredKey(ctx, key)
 	if isRegistered {
 		id, payload, _ := serde.Split(key, nil) // has succeeded before
-		data, err = d.readRegistered(ctx, d.key, id, payload)
+		data, err = d.readRegistered(ctx, &d.key, id, payload)
 	} else if err == nil && mayBeEnvelope(key) {
 		data, err = d.key.readEmbedded(ctx, key)
 	}
@@ -123,7 +138,7 @@ func (d *Detector) IsRegisteredKey(ctx context.Context, key []byte) (_ bool, err
 	if d.hasKeySubject || d.plainKeys[id] {
 		return d.hasKeySubject, nil
 	}
-	if d.hasKeySubject, err = d.hasSubject(ctx, d.topic+"-key"); err != nil {
+	if d.hasKeySubject, err = d.hasSubject(ctx, d.key.subject); err != nil {
 		return false, err
 	}
 	if len(d.plainKeys) >= schemasMax {
@@ -152,7 +167,7 @@ func isUnregistered(err error) bool {
 		slices.Contains([]int{subjectNotFound, versionNotFound, schemaNotFound}, e.Code)
 }
 
-func (d *Detector) readRegistered(ctx context.Context, part readers, id serde.ID, payload []byte) (sdk.Data, error) {
+func (d *Detector) readRegistered(ctx context.Context, part *readers, id serde.ID, payload []byte) (sdk.Data, error) {
 	if id.Number <= 0 && id.GUID == (schema.GUID{}) {
 		return sdk.Data{}, undecodable(serde.ErrNoSchema)
 	}
@@ -162,12 +177,18 @@ func (d *Detector) readRegistered(ctx context.Context, part readers, id serde.ID
 	} else if err != nil {
 		return sdk.Data{}, retriable(err)
 	}
+	if part.admitted != nil {
+		if err := d.admit(ctx, part, recordType{id, serde.RecordName(codec.Schema(), payload)}); err != nil {
+			return sdk.Data{}, err
+		}
+	}
 	data, err := part.registered[codec.Schema().Type()].read(codec, payload)
+	if errors.Is(err, avro.ErrRecursive) {
+		payload, err = codec.ToJSON(payload)
+		data = sdk.Data{Schema: sdk.Optional(sdk.String), Value: string(payload)}
+	}
 	if err != nil {
 		return sdk.Data{}, undecodable(fmt.Errorf("schema %s: %w", id, err))
-	}
-	if data.Schema == nil { // a JSON schema without a Connect equivalent
-		data = sdk.Data{Schema: sdk.Optional(sdk.String), Value: string(payload)}
 	}
 	return data, nil
 }
@@ -178,7 +199,7 @@ func mayBeEnvelope(b []byte) bool {
 	return bytes.HasPrefix(bytes.TrimSpace(b), []byte("{")) && bytes.Contains(b, []byte(`"schema"`))
 }
 
-func (part readers) readEmbedded(ctx context.Context, b []byte) (sdk.Data, error) {
+func (part *readers) readEmbedded(ctx context.Context, b []byte) (sdk.Data, error) {
 	if !mayBeEnvelope(b) {
 		return sdk.Data{}, undecodable(errNoSchema)
 	}

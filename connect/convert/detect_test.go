@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/connect/internal/tabletask"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )
 
 // detectorWith returns a Detector for the topic t, whose registry has a response for each path.
@@ -79,6 +80,64 @@ func TestDetectorInfersNoTypes(t *testing.T) {
 	for _, value := range []string{`{"a":1}`, `{"schema":null,"payload":{"a":1}}`, ""} {
 		if _, err := d.Value(t.Context(), []byte(value)); !errors.Is(err, tabletask.ErrUndecodable) {
 			t.Errorf("%s: got %v", value, err)
+		}
+	}
+}
+
+func TestRestrictedDetectorRevealsNoOtherSchema(t *testing.T) {
+	const record = `{"subject":"%s","schema":"{\"type\":\"record\",\"name\":\"R\",` +
+		`\"fields\":[{\"name\":\"secret\",\"type\":\"int\"}]}"}`
+	for _, c := range []struct {
+		subject, aliasOf, strategy string
+		isAdmitted                 bool
+	}{
+		{"t-value", "", "", true}, {"t-R", "", "", true}, {"t-key", "", "", false}, {"t-2-value", "", "", false},
+		{"R", "", "", false}, {"R", "", schemaapi.RecordName, true}, {"u-value", "", schemaapi.RecordName, false},
+		{"u-value", "u-value", "", true}, {"u-value", "v-value", "", false},
+	} {
+		responses := map[string]string{
+			"/schemas/ids/1": fmt.Sprintf(record, ""), "/schemas/ids/1/subjects": fmt.Sprintf("[%q]", c.subject),
+		}
+		if c.aliasOf != "" {
+			responses["/subjects/t-value/versions/latest"] = fmt.Sprintf(record, c.aliasOf)
+		}
+		d := detectorWith(t, http.StatusNotFound, notRegistered, responses)
+		d.Restrict(map[string]string{schemaapi.ValueStrategyProperty: c.strategy})
+		valid := []byte{0, 0, 0, 0, 1, 2}
+		_, err := d.Value(t.Context(), valid)
+		_, truncated := d.Value(t.Context(), valid[:5])
+		if (err == nil) != c.isAdmitted || errors.Is(truncated, errForeign) == c.isAdmitted {
+			t.Errorf("%+v: got %v and %v", c, err, truncated)
+		}
+		if has, err := d.HasSchemas(t.Context(), valid); !has || err != nil {
+			t.Errorf("%+v: the table would be binary: %v", c, err)
+		}
+	}
+}
+
+func TestDetectorReadsAllThatAJSONSchemaAllows(t *testing.T) {
+	const id, list = `"id":{"type":"integer"}`, `"l":{"type":"array","items":{"type":"object","properties":{"a":%s}}}`
+	for _, c := range []struct{ properties, value, want string }{
+		{id, `{"id":1}`, `{"id":1}`},
+		{id, `{"id":1,"x":[2],"":3}`, `{"id":1,"_additional":"{\"\":3,\"x\":[2]}"}`},
+		{id + `,"m":{"type":"object"}`, `{"id":1,"m":{"k":1}}`, `{"id":1,"m":"{\"k\":1}"}`},
+		{id + `,"m":{},"n":true`, `{"id":1,"m":"x","n":2}`, `{"id":1,"m":"\"x\"","n":"2"}`},
+		{`"a":{"type":["null","string"]},"b":{"anyOf":[{"type":"number"},{"type":"null"}]}`, `{"a":"x","b":1.5}`,
+			`{"a":"x","b":1.5}`},
+		{fmt.Sprintf(list, "{}"), `{"l":[{"a":[1]},null]}`, `{"l":[{"a":"[1]"},null]}`},
+		{id, `{"id":"x"}`, ""}, {id, `[]`, ""}, {`"m":{}`, `{"m":}`, ""},
+	} {
+		text := `{"type":"object","properties":{` + c.properties + `}}`
+		d := detectorWith(t, http.StatusNotFound, notRegistered, map[string]string{
+			"/schemas/ids/1": fmt.Sprintf(`{"schemaType":"JSON","schema":%q}`, text),
+		})
+		data, err := d.Value(t.Context(), []byte("\x00\x00\x00\x00\x01"+c.value))
+		var got []byte
+		if err == nil {
+			got, err = sdk.JSON{}.Append(nil, sdk.Data{Value: data.Value})
+		}
+		if string(got) != c.want || (c.want == "") != errors.Is(err, tabletask.ErrUndecodable) {
+			t.Errorf("%s with %s: got %s and %v", c.value, c.properties, got, err)
 		}
 	}
 }

@@ -113,7 +113,7 @@ type jsonPart struct {
 	OneOf      []*jsonPart          `json:"oneOf"`
 	Ref        string               `json:"$ref"`
 	AllOf      []any                `json:"allOf"`
-	AnyOf      []any                `json:"anyOf"`
+	AnyOf      []*jsonPart          `json:"anyOf"`
 	Kind       string               `json:"connect.type"`
 	Index      *int                 `json:"connect.index"`
 	Parameters map[string]string    `json:"connect.parameters"`

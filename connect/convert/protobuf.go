@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/moldau/moldau/connect/avro"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/codec/logical"
 	"github.com/moldau/moldau/serde"
@@ -63,7 +64,7 @@ func (p *protobufFormat) read(codec *serde.Codec, payload []byte) (sdk.Data, err
 
 func (p *protobufFormat) fromMessage(d protoreflect.MessageDescriptor, depth int) (*sdk.Schema, error) {
 	if depth > schemaDepthMax {
-		return nil, fmt.Errorf("message %s is recursive, which Connect cannot represent", d.FullName())
+		return nil, fmt.Errorf("message %s %w", d.FullName(), avro.ErrRecursive)
 	}
 	s := &sdk.Schema{Type: sdk.Object, Name: string(d.FullName())}
 	for i := range d.Fields().Len() {

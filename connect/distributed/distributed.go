@@ -60,7 +60,7 @@ func requiredACLs(set *service.Settings) []acl.Rule {
 	for _, kind := range []string{"config", "offset", "status"} {
 		all = append(all, service.Right(acl.All, acl.Topic, set.Text(kind+".storage.topic")))
 	}
-	if topic := set.Text(tables.TopicSetting); set.Text(tables.WarehouseSetting) != "" {
+	if topic := set.Text(tables.TopicSetting); tables.HasBuiltin(set) {
 		all = append(all, service.Right(acl.All, acl.Topic, topic), service.Right(acl.All, acl.TransactionalID, topic))
 	}
 	return all
@@ -207,7 +207,7 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors, bui
 		User: user, Connectors: connectors, Converters: converters, Group: set.Text("group.id"),
 		FlushInterval: set.Millis("offset.flush.interval.ms"),
 		StopTime:      set.Millis("task.shutdown.graceful.timeout.ms"), ExactlyOnce: strings.EqualFold(set.Text("exactly.once.source.support"), "enabled"),
-		ConfigTopic: configLog.Topic,
+		ConfigTopic: configLog.Topic, ClusterID: clusterID,
 	}, worker.Edges{
 		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger,
 		// Converters call the registry directly, like the other services.
@@ -229,14 +229,14 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors, bui
 			return err
 		}
 	}
-	var catalog *tables.Catalog
 	var manager *tablemanager.Manager
 	if builtin != nil {
 		if herd.Worker.Tables, err = newTableWorker(h, herd.Worker, builtin.Sink); err != nil {
 			return err
 		}
-		catalog = builtin.Catalog
-		manager = &tablemanager.Manager{Herder: herd, Catalog: catalog, Client: herd.Worker.Tables.LagClient}
+		manager = &tablemanager.Manager{Herder: herd, Catalog: builtin.Catalog, Client: herd.Worker.Tables.LagClient}
+	}
+	if builtin != nil && builtin.Catalog != nil {
 		tableLog, err := attachCatalog(ctx, h, manager, clusterID, fail)
 		if err != nil {
 			return err
@@ -263,7 +263,7 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors, bui
 		herding.Go(func() { manager.Run(working) })
 	}
 	h.Ready()
-	return h.Serve(ctx, restrictAdmin(set, tables.Handler(catalog, api.New(api.Config{
+	return h.Serve(ctx, restrictAdmin(set, withTableRoutes(h, manager, api.New(api.Config{
 		Herder: herd, HTTP: h.Peers(), Logger: logger, ClusterID: clusterID, Version: version, Levels: levels, Monitor: observer,
 	}))))
 }

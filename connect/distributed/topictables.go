@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/connect/internal/tablemanager"
 	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
@@ -14,9 +15,9 @@ import (
 	"github.com/moldau/moldau/internal/service"
 )
 
-// Tables is the built-in catalog of a worker, and the connector that writes the tables of topics to it.
+// Tables is the built-in catalog of a worker, and the connector that writes the tables of topics.
 type Tables struct {
-	Catalog *tables.Catalog
+	Catalog *tables.Catalog // nil if the connector writes to an external catalog
 	Sink    *sdk.Connector
 }
 
@@ -25,7 +26,7 @@ func tablesUser() *service.SecondUser {
 	return &service.SecondUser{
 		Name: topictable.User, UserSetting: tables.UserSetting, PasswordSetting: tables.PasswordSetting,
 		Rights: func(set *service.Settings) []acl.Rule {
-			if set.Text(tables.WarehouseSetting) == "" {
+			if set.Text(tables.WarehouseSetting) == "" && set.Text(tables.CatalogSetting) == "" {
 				return nil
 			}
 			groups := service.Right(acl.Read, acl.Group, "connect-"+topictable.ConnectorPrefix)
@@ -46,6 +47,7 @@ func newTableWorker(h *service.Host, w *worker.Worker, sink *sdk.Connector) (_ *
 	config.Connectors, config.Converters = worker.Connectors{sink}, maps.Clone(w.Converters)
 	delete(config.Converters, "consumer.auto.offset.reset") // a table has all committed records, and no others
 	delete(config.Converters, "consumer.isolation.level")
+	config.HasAccessControl = h.Authenticates()
 	user, password := h.Settings.Text(tables.UserSetting), h.Settings.Text(tables.PasswordSetting)
 	if user != "" {
 		config.User = user
@@ -58,6 +60,18 @@ func newTableWorker(h *service.Host, w *worker.Worker, sink *sdk.Connector) (_ *
 	}
 	edges.LagClient, err = edges.Client()
 	return worker.New(config, edges), err
+}
+
+// withTableRoutes adds the routes of the catalog and of moldau table to a worker's API. manager may be nil.
+func withTableRoutes(h *service.Host, manager *tablemanager.Manager, next http.Handler) http.Handler {
+	switch {
+	case manager == nil:
+		return tables.Handler(nil, next)
+	case manager.Catalog == nil:
+		access := service.ConnectorsOf(manager.Herder.Configs.Topic)
+		return tables.ExternalHandler(h.Settings.Text(tables.CatalogSetting), access, manager, next)
+	}
+	return tables.Handler(manager.Catalog, next)
 }
 
 // withPassword signs in to the registry of the worker's node.

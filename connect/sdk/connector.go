@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/moldau/moldau/internal/base/budget"
 )
 
 // Kind is the type of a connector: source or sink.
@@ -186,6 +188,8 @@ type Task struct {
 	ConfirmAssignment func(ctx context.Context) error
 	// Verify implements VerifyWrites. It may be nil.
 	Verify func(ctx context.Context, all bool) error
+	// Memory is the budget of the worker. Only the built-in connectors can use it. It may be nil.
+	Memory *budget.Budget
 	// Observer receives the calls of SetGauge, Skip, Retrying and ReportProblem. It may be nil.
 	Observer Observer
 }

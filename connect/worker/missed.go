@@ -193,6 +193,11 @@ func (s *sinkRun) review(ctx context.Context) error {
 		if behind || err != nil {
 			continue
 		}
+		if from := max(state.next, start); from < end.Offset && s.appendsToTable(tp.Topic) {
+			if err := s.reportCompacted(ctx, tp, []span{{from, end.Offset}}); err != nil {
+				return err
+			}
+		}
 		if capture.Unread(state.next, end.Offset, true) > 0 {
 			missed := s.checkCompacted(ctx, s.copyOf(tp.Topic), tp, state, end.Offset)
 			if missed != nil {

@@ -56,6 +56,9 @@ func (s *sinkRun) admitPartition(ctx context.Context, p kgo.FetchTopicPartition)
 	if err == nil {
 		err = s.noticeRegisteredKeys(ctx, p.Records)
 	}
+	if err == nil && s.appendsToTable(p.Topic) {
+		err = s.reportCompacted(ctx, tp, gapsBefore(max(state.next, p.LogStartOffset), p.Records))
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -60,7 +60,7 @@ func (r *run) newTask(plan *Plan) (t *task, err error) {
 		Sleep:   t.sleep,
 		Offset:  func(partition map[string]any) map[string]any { return r.Offsets.lookup(r.id.Connector, partition) },
 		Offsets: func() []sdk.Offset { return r.Offsets.Of(r.id.Connector) },
-		Reject:  t.reject, Observer: t.observer,
+		Reject:  t.reject, Observer: t.observer, Memory: r.Memory,
 	}
 	t.given.HasRun = func() bool { return r.UsedTopics != nil && len(r.UsedTopics(r.id.Connector)) > 0 }
 	r.lastObserver.Store(t.observer)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,6 +34,9 @@ func (s *sinkRun) resumeTable(ctx context.Context) (err error) {
 	s.detector, err = convert.NewDetector(name, s.Converters, convert.Options{HTTP: client, Registry: s.Registry})
 	if err != nil {
 		return err
+	}
+	if s.HasAccessControl {
+		s.detector.Restrict(s.plan.Own.Map())
 	}
 	topic, err := s.describeForTable(ctx, name)
 	if err != nil {
@@ -79,7 +83,9 @@ func (s *sinkRun) describeForTable(ctx context.Context, name string) (topic tabl
 	if rules.policy == assumedPolicy {
 		return topic, s.access().explainDenied(kerr.TopicAuthorizationFailed, acl.DescribeConfigs, name)
 	}
-	topic = tabletask.Topic{ID: detail.ID, IsCompacted: strings.Contains(rules.policy, "compact"), Decoder: s.detector}
+	topic = tabletask.Topic{
+		Cluster: s.ClusterID, ID: detail.ID, IsCompacted: strings.Contains(rules.policy, "compact"), Decoder: s.detector,
+	}
 	for p := range int32(len(detail.Partitions)) {
 		partition := tabletask.Partition{Start: o.begins[name][p].Offset, End: o.ends[name][p].Offset, Committed: -1}
 		if c, ok := o.committed.Lookup(name, p); ok {
@@ -90,7 +96,33 @@ func (s *sinkRun) describeForTable(ctx context.Context, name string) (topic tabl
 	topic.RecordAt = func(ctx context.Context, partition int32, offset int64) (*kgo.Record, error) {
 		return s.recordAt(ctx, detail, partition, offset)
 	}
+	topic.NewestValue = func(ctx context.Context) ([]byte, error) {
+		return s.newestValue(ctx, detail, topic.Partitions)
+	}
 	return topic, nil
+}
+
+// tailOffsets is the number of offsets in which newestValue expects a value among markers and tombstones.
+const tailOffsets = 16
+
+// newestValue implements tabletask.Topic.NewestValue.
+func (s *sinkRun) newestValue(
+	ctx context.Context, t kadm.TopicDetail, partitions []tabletask.Partition,
+) (value []byte, err error) {
+	var newest time.Time
+	for i, p := range partitions {
+		from := max(p.Start, p.End-tailOffsets)
+		_, err = scan(ctx, s.probing, t, int32(i), from, p.End, s.parse, func(r *kgo.Record) bool {
+			if r.Value != nil && !r.Timestamp.Before(newest) {
+				newest, value = r.Timestamp, append(value[:0], r.Value...)
+			}
+			return r.Offset >= p.End-1
+		})
+		if err != nil {
+			return nil, s.access().explainDenied(err, acl.Read, t.Topic)
+		}
+	}
+	return value, nil
 }
 
 // recordAt implements tabletask.Topic.RecordAt. The task's restart repeats it with the current leader.
@@ -106,6 +138,14 @@ func (s *sinkRun) recordAt(
 	})
 	if err == nil && mayRemain && !isPassed {
 		err = fmt.Errorf("the broker has withheld offset %d of %s-%d", offset, t.Topic, partition)
+	}
+	if err == nil && found == nil {
+		at := span{offset, offset + 1}
+		var complete []span
+		complete, err = completeSpans(ctx, s.probing, sdk.TopicPartition{Topic: t.Topic, Partition: partition}, at)
+		if len(subtract([]span{at}, complete)) == 0 {
+			found = &kgo.Record{Offset: offset}
+		}
 	}
 	return found, s.access().explainDenied(err, acl.Read, t.Topic)
 }

@@ -97,6 +97,10 @@ type Config struct {
 	ExactlyOnce   bool          // applies to sources
 	UntilEnd      bool          // AtEnd will be called, so query the sources for their end
 	Standalone    bool          // see sdk.Task.Standalone
+
+	// Only the tables of topics need these fields.
+	ClusterID        string
+	HasAccessControl bool // the worker authenticates its callers
 }
 
 // Worker runs tasks.

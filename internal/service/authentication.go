@@ -19,6 +19,9 @@ func (h *Host) method() string {
 	return strings.ToUpper(h.Settings.Text("authentication.method"))
 }
 
+// Authenticates reports whether callers must identify themselves.
+func (h *Host) Authenticates() bool { return h.method() != "NONE" }
+
 // newCallers configures the authentication of callers. It fails if a setting would have no effect.
 func newCallers(h *Host) (c *callers, err error) {
 	s := h.Settings

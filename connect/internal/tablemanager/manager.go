@@ -29,10 +29,10 @@ const (
 )
 
 // Manager manages the connectors of a Connect cluster's topic tables. It implements tables.Tasks.
-// All exported fields are required.
+// All exported fields except Catalog are required.
 type Manager struct {
 	Herder  *herder.Herder
-	Catalog *tables.Catalog
+	Catalog *tables.Catalog // nil if the tables are in an external catalog
 	// Client has the identity of the tables' tasks.
 	Client *kgo.Client
 

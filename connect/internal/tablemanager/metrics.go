@@ -1,6 +1,10 @@
 package tablemanager
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
+)
 
 // Metrics returns the collector for the tables of the catalog. Only the leader reports on tables.
 func (m *Manager) Metrics() prometheus.Collector { return collector{m} }
@@ -16,13 +20,17 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		desc := prometheus.NewDesc("moldau_connect_"+name, help, nil, labels)
 		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value))
 	}
-	emit("table_catalog", "1 for a worker that has a warehouse.", 1, nil)
+	emit("table_catalog", "1 for a worker that has a warehouse or an external catalog.", 1, nil)
 	if _, isLeader := c.Herder.Leader(); !isLeader {
 		return
 	}
 	emit("table_manager_failures", "Number of consecutive failures to update the connectors of topic tables.",
 		c.failures.Load(), nil)
-	for _, t := range c.Catalog.Tables() {
+	var all []connectclient.Table
+	if c.Catalog != nil {
+		all = c.Catalog.Tables()
+	}
+	for _, t := range all {
 		labels := prometheus.Labels{"table": t.Name}
 		emit("table_rows", "Number of rows in a table of the built-in catalog.", t.Rows, labels)
 		emit("table_data_files", "Number of data files in a table's current snapshot.", t.DataFiles, labels)

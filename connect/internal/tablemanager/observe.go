@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/protocol/encryption"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/protocol/topictable"
 )
 
@@ -21,7 +22,10 @@ const describeTopicsMax = 1000
 
 // observe describes all topics that the manager may see, and those that have connectors.
 func (m *Manager) observe(ctx context.Context) (c cluster, err error) {
-	c = cluster{group: m.Herder.GroupID, topics: map[string]topic{}}
+	c = cluster{group: m.Herder.GroupID, topics: map[string]topic{}, stateTopics: []string{m.Herder.Configs.Topic}}
+	if m.Catalog != nil {
+		c.stateTopics = append(c.stateTopics, m.Catalog.Topic)
+	}
 	describable, err := m.listTopics(ctx, nil, c.topics)
 	if err != nil {
 		return c, err
@@ -76,7 +80,8 @@ func (m *Manager) listTopics(ctx context.Context, names []string, topics map[str
 func (m *Manager) readProperties(ctx context.Context, names []string, topics map[string]topic) error {
 	configs, err := admin.NewClient(m.Client, requestTimeout).TopicConfigs(ctx, names,
 		topictable.EnableProperty, topictable.ModeProperty, topictable.CommitProperty, topictable.PartitionProperty,
-		topictable.PlaintextProperty, "cleanup.policy", "retention.ms", "retention.bytes")
+		topictable.PlaintextProperty, "cleanup.policy", "retention.ms", "retention.bytes",
+		schemaapi.KeyStrategyProperty, schemaapi.ValueStrategyProperty)
 	if configs == nil {
 		return fmt.Errorf("read the properties of the topics: %w", err)
 	}

@@ -3,9 +3,11 @@ package tablemanager
 import (
 	"encoding/base64"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/connect/internal/tabletask"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/protocol/topictable"
 )
 
@@ -24,6 +26,8 @@ type cluster struct {
 	topics map[string]topic
 	// plaintextBan is the reason why a table needs topictable.PlaintextProperty, or empty.
 	plaintextBan string
+	// stateTopics cannot be tables. One has the connectors' secrets, and each commit would add a record to the other.
+	stateTopics []string
 }
 
 // changes returns the new configuration of each connector that must change. It is nil for a connector to delete.
@@ -66,9 +70,17 @@ func (c cluster) connectorConfig(name string, t topic) map[string]string {
 			config[property] = value
 		}
 	}
+	for _, property := range []string{schemaapi.KeyStrategyProperty, schemaapi.ValueStrategyProperty} {
+		if t.properties[property] == schemaapi.RecordName {
+			config[property] = schemaapi.RecordName
+		}
+	}
 	if c.plaintextBan != "" && !topictable.IsTrue(t.properties[topictable.PlaintextProperty]) {
 		config[tabletask.StopKey] = c.plaintextBan + ". Tables are neither encrypted nor shredded: to accept that, " +
 			"set " + topictable.PlaintextProperty + "=true on the topic"
+	}
+	if slices.Contains(c.stateTopics, name) {
+		config[tabletask.StopKey] = "the topic holds the state of Connect: remove its " + topictable.EnableProperty
 	}
 	return config
 }

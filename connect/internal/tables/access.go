@@ -25,7 +25,7 @@ func (c *Catalog) visible(ctx context.Context, tables []*table) ([]*table, error
 	if administers, err := c.cluster.Access.Administers(ctx); administers || err != nil {
 		return tables, err
 	}
-	readable, err := c.readableTopics(ctx, topicsOf(tables))
+	readable, err := c.cluster.readableTopics(ctx, topicsOf(tables))
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +49,8 @@ func (c *Catalog) readable(ctx context.Context, matches func(*table) bool) ([]*t
 }
 
 // readableTopics returns the topics whose tables the caller may see.
-func (c *Catalog) readableTopics(ctx context.Context, topics []string) (readable []string, err error) {
-	if administers, err := c.cluster.Access.Administers(ctx); administers || err != nil || len(topics) == 0 {
+func (c Cluster) readableTopics(ctx context.Context, topics []string) (readable []string, err error) {
+	if administers, err := c.Access.Administers(ctx); administers || err != nil || len(topics) == 0 {
 		return topics, err
 	}
 	allowed, err := service.CallerOf(ctx).MayEach(ctx, kmsg.ACLOperationRead, topics)

@@ -9,23 +9,24 @@ import (
 // adminPath starts the routes of the command moldau table.
 const adminPath = "/tables"
 
+func addAdminRoute(mux *http.ServeMux, pattern string, h handler) {
+	mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		body, err := h(r)
+		if err != nil {
+			e := classify(err)
+			service.Refuse(w, e.status, e.status, e.message)
+			return
+		}
+		respond(w, http.StatusOK, body)
+	})
+}
+
 func (c *Catalog) addAdminRoutes(mux *http.ServeMux) {
-	route := func(pattern string, h handler) {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			body, err := h(r)
-			if err != nil {
-				e := classify(err)
-				service.Refuse(w, e.status, e.status, e.message)
-				return
-			}
-			respond(w, http.StatusOK, body)
-		})
-	}
-	route("GET "+adminPath, c.describeTables)
-	route("DELETE "+adminPath+"/{name}", c.administering(func(r *http.Request) (any, error) {
+	addAdminRoute(mux, "GET "+adminPath, c.describeTables)
+	addAdminRoute(mux, "DELETE "+adminPath+"/{name}", c.administering(func(r *http.Request) (any, error) {
 		return object{}, c.drop(r.Context(), r.PathValue("name"))
 	}))
-	route("POST "+adminPath+"/recover", c.administering(func(r *http.Request) (any, error) {
+	addAdminRoute(mux, "POST "+adminPath+"/recover", c.administering(func(r *http.Request) (any, error) {
 		return c.recoverTables(r.Context(), r.URL.Query().Get("rebind") == "true")
 	}))
 }

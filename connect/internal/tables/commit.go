@@ -70,16 +70,16 @@ func ownsReserved(connector, name string) bool {
 }
 
 // create creates a table for a connector.
-func (c *Catalog) create(ctx context.Context, connector, namespace string, request creation) (loadResult, error) {
+func (c *Catalog) create(ctx context.Context, connector, namespace string, request creation) (version, error) {
 	if IsReserved(namespace) && !ownsReserved(connector, namespace+"."+request.Name) {
-		return loadResult{}, invalid("the namespaces topics and errors are reserved")
+		return version{}, invalid("the namespaces topics and errors are reserved")
 	}
 	m, err := newMetadata(request, c.Clock.Wall())
 	if err == nil {
 		err = c.requireOwnership(ctx)
 	}
 	if err != nil {
-		return loadResult{}, err
+		return version{}, err
 	}
 	random := c.random()
 	m.UUID = uuid.NewSHA1(uuid.Nil, random[:]).String()
@@ -98,21 +98,21 @@ func (c *Catalog) create(ctx context.Context, connector, namespace string, reque
 }
 
 // commit applies a connector's change to the table's current version.
-func (c *Catalog) commit(ctx context.Context, connector, name string, request change) (loadResult, error) {
+func (c *Catalog) commit(ctx context.Context, connector, name string, request change) (version, error) {
 	errMoved := conflict("other tasks change the table too often")
 	for range commitsMax {
 		base, err := c.writable(ctx, connector, name)
 		if err != nil {
-			return loadResult{}, err
+			return version{}, err
 		}
 		m, err := c.getMetadata(ctx, base.File)
 		if err != nil {
-			return loadResult{}, err
+			return version{}, err
 		}
 		m.bind(base.Topics) // a recovery may have changed them
 		obsolete, err := m.apply(request, base.File, c.Clock.Wall())
 		if err != nil {
-			return loadResult{}, err
+			return version{}, err
 		}
 		result, err := c.publish(ctx, m, base.Version+1, func() error {
 			if c.state.withUUID(base.UUID) != base {
@@ -127,14 +127,14 @@ func (c *Catalog) commit(ctx context.Context, connector, name string, request ch
 			return result, err
 		}
 	}
-	return loadResult{}, errMoved
+	return version{}, errMoved
 }
 
 // publish stores metadata, and makes it current if check accepts the latest state.
-func (c *Catalog) publish(ctx context.Context, m *metadata, version int64, check func() error) (loadResult, error) {
-	t, data, err := c.putMetadata(ctx, m, version)
+func (c *Catalog) publish(ctx context.Context, m *metadata, number int64, check func() error) (version, error) {
+	t, err := c.putMetadata(ctx, m, number)
 	if err != nil {
-		return loadResult{}, err
+		return version{}, err
 	}
 	isProposed := false
 	err = c.write(ctx, func() ([]journal.Entry, error) {
@@ -150,5 +150,5 @@ func (c *Catalog) publish(ctx context.Context, m *metadata, version int64, check
 	if err != nil && !isProposed {
 		c.discard(ctx, t.File)
 	}
-	return resultOf(t, data), err
+	return version{t, m}, err
 }

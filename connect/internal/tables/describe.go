@@ -39,7 +39,6 @@ func (c *Catalog) describe(tables []*table) []connectclient.Table {
 	return out
 }
 
-// describeTables also lists the table of an enabled topic that does not exist yet, because its task may have failed.
 func (c *Catalog) describeTables(r *http.Request) (any, error) {
 	ctx := r.Context()
 	if err := c.refresh(ctx); err != nil {
@@ -50,11 +49,17 @@ func (c *Catalog) describeTables(r *http.Request) (any, error) {
 	if err != nil || c.cluster.Tasks == nil {
 		return out, err
 	}
-	topics, err := c.readableTopics(ctx, c.cluster.Tasks.Topics())
+	return c.cluster.withTasks(ctx, out)
+}
+
+// withTasks adds the tasks of the caller's topics to their tables. It also lists a table that does not exist yet, because
+// its task may have failed.
+func (c Cluster) withTasks(ctx context.Context, out []connectclient.Table) ([]connectclient.Table, error) {
+	topics, err := c.readableTopics(ctx, c.Tasks.Topics())
 	if err != nil {
 		return nil, err
 	}
-	tasks := c.cluster.Tasks.Describe(ctx, topics)
+	tasks := c.Tasks.Describe(ctx, topics)
 	for _, topic := range topics {
 		name, task := topictable.Table(topic), tasks[topic]
 		at := slices.IndexFunc(out, func(t connectclient.Table) bool { return t.Name == name })

@@ -86,13 +86,21 @@ type ref struct {
 }
 
 type snapshot struct {
-	ID           int64             `json:"snapshot-id"`
-	ParentID     *int64            `json:"parent-snapshot-id,omitempty"`
-	Sequence     int64             `json:"sequence-number"`
-	TimestampMs  int64             `json:"timestamp-ms"`
-	ManifestList string            `json:"manifest-list"`
-	Summary      map[string]string `json:"summary"`
-	SchemaID     int               `json:"schema-id"`
+	ID           int64           `json:"snapshot-id"`
+	ParentID     *int64          `json:"parent-snapshot-id,omitempty"`
+	Sequence     int64           `json:"sequence-number"`
+	TimestampMs  int64           `json:"timestamp-ms"`
+	ManifestList string          `json:"manifest-list"`
+	Summary      json.RawMessage `json:"summary,omitempty"` // most of a file, and rarely needed
+	SchemaID     int             `json:"schema-id"`
+}
+
+// number returns a number in the summary, or 0.
+func (s *snapshot) number(key string) int64 {
+	var summary map[string]string
+	_ = json.Unmarshal(s.Summary, &summary) // an invalid summary has no numbers
+	n, _ := strconv.ParseInt(summary[key], 10, 64)
+	return n
 }
 
 // logEntry is an entry of the snapshot log or of the metadata log.
@@ -121,7 +129,7 @@ func newMetadata(c creation, nowMs int64) (*metadata, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Properties)) {
 		isLocation := strings.HasPrefix(name, "write.") && strings.HasSuffix(name, "path")
-		if isLocation || (strings.HasPrefix(name, ownPrefix) && name != FormatProperty) {
+		if isLocation || (strings.HasPrefix(name, ownPrefix) && !isOfTopicTable(name)) {
 			return nil, invalid("the built-in catalog does not accept the table property %.200s", name)
 		}
 		m.Properties[name] = c.Properties[name]
@@ -278,8 +286,7 @@ func (m *metadata) addSnapshot(s snapshot) error {
 	if s.Sequence <= m.LastSequence || m.snapshot(s.ID) != nil {
 		return conflict("the table already has the sequence number or the ID of the snapshot %d", s.ID)
 	}
-	stagedMs, _ := strconv.ParseInt(s.Summary[StagedKey], 10, 64) // 0 is too old
-	if stagedMs < m.LastUpdatedMs-OrphanAge.Milliseconds() {
+	if s.number(StagedKey) < m.LastUpdatedMs-OrphanAge.Milliseconds() {
 		return conflict("the files of the snapshot %d may have been deleted as orphans", s.ID)
 	}
 	s.TimestampMs = max(s.TimestampMs, m.LastUpdatedMs) // readers require ordered logs
@@ -321,7 +328,7 @@ func (m *metadata) removeSnapshots(ids []int64) error {
 // setPositions sets the sink's positions and missing offsets, and binds the table to the IDs of their topics.
 func (m *metadata) setPositions(positions map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(positions)) {
-		if key == MissingTimeProperty || strings.HasPrefix(key, MissingPrefix) {
+		if isOfTopicTable(key) {
 			m.Properties[key] = positions[key]
 			continue
 		}

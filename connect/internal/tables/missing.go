@@ -11,11 +11,21 @@ import (
 const (
 	// FormatProperty tells whether the columns come from schemas.
 	FormatProperty = ownPrefix + "format"
+	// FirstEndsProperty lists the end offset of each partition when an append table began.
+	FirstEndsProperty = ownPrefix + "first-end-offsets"
+	// ComparedProperty names the cluster and the topic with which the table was last compared.
+	ComparedProperty = ownPrefix + "compared-with"
 	// MissingPrefix continues with a partition. The value lists the offsets that were deleted before they were read.
 	MissingPrefix = ownPrefix + "missing-offsets."
 	// MissingTimeProperty is the time at which the last missing offsets were noticed.
 	MissingTimeProperty = ownPrefix + "missing-ms"
 )
+
+// isOfTopicTable reports whether the task of a topic's table may set a property.
+func isOfTopicTable(property string) bool {
+	return strings.HasPrefix(property, MissingPrefix) ||
+		slices.Contains([]string{FormatProperty, FirstEndsProperty, ComparedProperty, MissingTimeProperty}, property)
+}
 
 // rangesMax is the number of ranges in a property. The oldest range then also covers the next one.
 const rangesMax = 100

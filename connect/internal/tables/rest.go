@@ -62,20 +62,26 @@ func respond(w http.ResponseWriter, status int, body any) {
 // Handler returns a handler that serves the catalog's routes, and passes other requests to next. If the
 // catalog is nil, its routes report that it is not enabled.
 func Handler(c *Catalog, next http.Handler) http.Handler {
-	mux := http.NewServeMux()
-	if c != nil {
-		c.addReaderRoutes(mux)
-		c.addAdminRoutes(mux)
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/"); {
-		case "/"+first != Path && "/"+first != adminPath:
-			next.ServeHTTP(w, r)
-		case c == nil:
+	if c == nil {
+		return routing(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			message := "the built-in catalog is not enabled: set " + WarehouseSetting + " on each worker"
 			service.Refuse(w, http.StatusNotFound, http.StatusNotFound, message)
-		default:
-			mux.ServeHTTP(w, r)
+		}), next)
+	}
+	mux := http.NewServeMux()
+	c.addReaderRoutes(mux)
+	c.addAdminRoutes(mux)
+	return routing(mux, next)
+}
+
+// routing passes the requests for the catalog's paths to own, and all others to next.
+func routing(own, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+		if "/"+first == Path || "/"+first == adminPath {
+			own.ServeHTTP(w, r)
+		} else {
+			next.ServeHTTP(w, r)
 		}
 	})
 }

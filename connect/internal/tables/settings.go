@@ -6,10 +6,16 @@ import "github.com/moldau/moldau/internal/service"
 const (
 	SettingPrefix    = "moldau.tables."
 	WarehouseSetting = SettingPrefix + "warehouse"
+	CatalogSetting   = SettingPrefix + "catalog.uri"
 	TopicSetting     = SettingPrefix + "storage.topic"
 	UserSetting      = SettingPrefix + "user"
 	PasswordSetting  = SettingPrefix + "password"
 )
+
+// HasBuiltin reports whether a worker's properties enable the built-in catalog.
+func HasBuiltin(set *service.Settings) bool {
+	return set.Text(WarehouseSetting) != "" && set.Text(CatalogSetting) == ""
+}
 
 // Settings returns the worker properties that do not concern the object store.
 func Settings() []service.Setting {
@@ -17,6 +23,9 @@ func Settings() []service.Setting {
 		{Name: WarehouseSetting,
 			Doc: "Location of the files of the built-in Iceberg catalog: an absolute path, or a URL such as " +
 				"s3://BUCKET/PATH. All workers must see the same files. Without it, the catalog is disabled."},
+		{Name: CatalogSetting,
+			Doc: "URL of an external Iceberg REST catalog for the tables of topics. It replaces the built-in catalog. " +
+				WarehouseSetting + " then names the warehouse to request from it."},
 		{Name: TopicSetting, Default: "_moldau-tables",
 			Doc: "Topic that stores the state of the built-in catalog. Each warehouse needs its own."},
 		{Name: UserSetting,

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -43,9 +42,9 @@ func tableOf(m *metadata, version int64, file string) *table {
 		MissingOffsets: m.missingOffsets(),
 	}
 	if head := m.snapshot(m.Refs[mainBranch].SnapshotID); head != nil { // the totals are only displayed
-		t.Rows, _ = strconv.ParseInt(head.Summary[RowsKey], 10, 64)
-		t.DataFiles, _ = strconv.ParseInt(head.Summary["total-data-files"], 10, 64)
-		t.Bytes, _ = strconv.ParseInt(head.Summary["total-files-size"], 10, 64)
+		t.Rows = head.number(RowsKey)
+		t.DataFiles = head.number("total-data-files")
+		t.Bytes = head.number("total-files-size")
 	}
 	return t
 }

@@ -40,14 +40,14 @@ func (c *Catalog) metadataFiles(ctx context.Context) (files []metadataFile, err 
 	return files, err
 }
 
-// putMetadata stores a version of a table, and returns its record and its content.
-func (c *Catalog) putMetadata(ctx context.Context, m *metadata, version int64) (*table, []byte, error) {
+// putMetadata stores a version of a table, and returns its record.
+func (c *Catalog) putMetadata(ctx context.Context, m *metadata, version int64) (*table, error) {
 	data, err := json.Marshal(m)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	file := fmt.Sprintf("%s%s/%05d-%x%s", c.catalogDirectory(), m.UUID, version, c.random(), metadataSuffix)
-	return tableOf(m, version, file), data, c.Store.Put(ctx, file, data)
+	return tableOf(m, version, file), c.Store.Put(ctx, file, data)
 }
 
 // errInvalidFile reports a metadata file that is incomplete or damaged.

@@ -31,16 +31,21 @@ type Sink interface {
 	Decode(ctx context.Context, raw *kgo.Record, r *sdk.Record) error
 	// Missed reports that the topic no longer has the offsets from from up to end. An error stops the task.
 	Missed(partition int32, from, end int64) error
+	// Compacted reports to an append table that compaction has removed the offsets from from up to end.
+	Compacted(partition int32, from, end int64)
 }
 
 // Topic describes a topic when its task starts.
 type Topic struct {
+	Cluster     string
 	ID          [16]byte
 	Partitions  []Partition
 	IsCompacted bool
-	// RecordAt returns the committed record with an offset, or nil.
+	// RecordAt returns the record with an offset, or nil if it was removed. A marker or an aborted record has no content.
 	RecordAt func(ctx context.Context, partition int32, offset int64) (*kgo.Record, error)
-	Decoder  Decoder
+	// NewestValue returns the value with the latest timestamp at the ends of the partitions, or nil.
+	NewestValue func(ctx context.Context) ([]byte, error)
+	Decoder     Decoder
 }
 
 // Partition describes a partition, and the consumer group's position in it.

@@ -8,11 +8,13 @@ import (
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 )
 
-// Table describes a table in the built-in Iceberg catalog.
+// Table describes a table in the built-in Iceberg catalog, or the table of a topic in an external catalog.
 type Table struct {
 	Name      string   `json:"name"`
 	Connector string   `json:"connector"`
 	Topics    []string `json:"topics"`
+	// Catalog is the URL of an external catalog. Apart from the fields above, only Task is then set.
+	Catalog string `json:"catalog,omitempty"`
 	// Location is empty if the table of a topic does not exist yet.
 	Location string `json:"location"`
 	// Rows, DataFiles and Bytes describe the current snapshot.

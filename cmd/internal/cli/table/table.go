@@ -21,7 +21,7 @@ type tables struct {
 // Command returns the table command.
 func Command(a *clikit.App) *cobra.Command {
 	s := &tables{app: a}
-	c := clikit.Parent("table", "Manage the Iceberg tables of the built-in catalog",
+	c := clikit.Parent("table", "Manage the Iceberg tables of topics and of the built-in catalog",
 		s.listCommand(), s.dropCommand(), s.recoverCommand())
 	clikit.ConnectFlag().Register(a, c, &s.address, "a Connect worker")
 	return c
@@ -68,6 +68,9 @@ func rowOf(t connectclient.Table) []string {
 	}
 	if t.Task != nil && t.Task.Lag != nil {
 		lag = fmt.Sprint(*t.Task.Lag)
+	}
+	if t.Catalog != "" {
+		return []string{t.Name, strings.Join(t.Topics, ","), state, "-", "-", "-", lag, "in " + t.Catalog}
 	}
 	if t.Dropped {
 		updated = "partly dropped"

@@ -127,6 +127,9 @@ func (c *change) complete(r *rules, key sdk.Data, names []string) error {
 	keys, _ := tabular.FieldsOf(key) // a primitive has no fields
 	for _, name := range names {
 		fromKey, inKey := r.find(keys, name)
+		if r.ofTopic && !inKey {
+			return tabular.Invalid("the record key no longer has the field %s: %s", name, newKeyRemedy)
+		}
 		if c.isEvent && len(keys) > 0 && !inKey { // the source reports no old value of such a column
 			return tabular.Invalid("the identifier column %s is not in the key of the change event: use the source's primary key, or set its message.key.columns", name)
 		}
@@ -147,7 +150,11 @@ func (c *change) complete(r *rules, key sdk.Data, names []string) error {
 
 // checkDistinct fails if records with different keys could replace each other's rows.
 func (c *change) checkDistinct(r *rules, key sdk.Data, names []string) error {
-	const remedy = "load a new snapshot into a new table, or set iceberg.tables.default-id-columns to columns that are unique"
+	remedy := "load a new snapshot into a new table, or set iceberg.tables.default-id-columns to columns that are unique"
+	unmask := "remove its mask, or set iceberg.tables.default-id-columns if its values are unique"
+	if r.ofTopic {
+		remedy, unmask = newKeyRemedy, "remove its mask, and "+newKeyRemedy
+	}
 	keys, _ := tabular.FieldsOf(key) // a primitive has no fields
 	for _, name := range names {
 		fromKey, inKey := r.find(keys, name)
@@ -157,7 +164,7 @@ func (c *change) checkDistinct(r *rules, key sdk.Data, names []string) error {
 		fromRow, _ := r.find(c.row, name)
 		keyText, keyIsText := fromKey.Value.(string)
 		if text, isText := fromRow.Value.(string); c.isEvent && keyIsText && isText && text != keyText {
-			return tabular.Invalid("the identifier column %s differs from the record key: remove its mask, or set iceberg.tables.default-id-columns if its values are unique", name)
+			return tabular.Invalid("the identifier column %s differs from the record key: %s", name, unmask)
 		}
 	}
 	for _, f := range keys {
@@ -169,14 +176,7 @@ func (c *change) checkDistinct(r *rules, key sdk.Data, names []string) error {
 }
 
 // value returns the row as a struct. The fields of a schemaless record have no schemas.
-func (c *change) value() sdk.Data {
-	s := &sdk.Struct{Schema: &sdk.Schema{Type: sdk.Object, Fields: make([]sdk.Field, len(c.row))}, Values: make([]any, len(c.row))}
-	for i, f := range c.row {
-		s.Schema.Fields[i] = sdk.Field{Name: f.Name, Schema: f.Schema}
-		s.Values[i] = f.Value
-	}
-	return sdk.Data{Value: s}
-}
+func (c *change) value() sdk.Data { return sdk.Data{Value: tabular.Fields(c.row)} }
 
 // encodeChange converts a record to a row in upsert mode.
 func (t *table) encodeChange(ctx context.Context, r *sdk.Record) (row, error) {

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	mathrand "math/rand/v2"
 	"net/http"
@@ -207,6 +208,9 @@ func (t *table) publish(ctx context.Context, s *staged) error {
 	next := &snapshot{
 		ID: s.snapshot, Sequence: m.LastSequence + 1, TimestampMs: max(t.Now().UnixMilli(), m.LastUpdatedMs), SchemaID: m.SchemaID, Summary: s.summary(parent),
 		ManifestList: m.path("metadata", fmt.Sprintf("snap-%d-%s.avro", s.snapshot, rand.Text())),
+	}
+	if !t.isOfTopic { // a topic's table has a position for each partition, which all its snapshots would repeat
+		maps.Copy(next.Summary, s.after)
 	}
 	if m.isBuiltin {
 		if s.sinceMs < m.orphanHorizonMs() {

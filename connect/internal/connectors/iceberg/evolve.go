@@ -24,6 +24,8 @@ type evolution struct {
 	lastID      int
 	identifiers []int
 	changed     bool
+	// newest holds the fields of a later record, which new columns must be able to hold.
+	newest []sdk.Field
 }
 
 // fit returns a copy of a schema that has been changed to fit a record's value.
@@ -31,6 +33,7 @@ func (e *evolution) fit(s schema, d sdk.Data) (schema, error) {
 	e.lastID, e.identifiers = e.oldID, s.Identifiers
 	root := s.root().clone()
 	e.fitStruct(root, d, 0)
+	e.anticipate(root, e.newest)
 	if s.Type, s.Fields = kindStruct, root.fields; e.lastID > max(e.oldID, fieldsMax) {
 		return s, fmt.Errorf("the table would have more than %d fields", fieldsMax)
 	}
@@ -51,6 +54,9 @@ func (e *evolution) fitStruct(t *dataType, d sdk.Data, depth int) {
 			given[t.fields[at]] = true
 			e.fitField(t.fields[at], f.Data, depth+1)
 		} else if added := e.newField(f.Name, f.Data, e.create, depth+1); added != nil {
+			if e.ofTopic {
+				added.renameApart(t.fields)
+			}
 			t.fields, given[added], e.changed = append(t.fields, added), true, true
 		}
 	}
@@ -112,7 +118,7 @@ func elementsOf(d sdk.Data) (elements []sdk.Data) {
 // newField returns a field for a value, or nil if the value does not reveal a type.
 func (e *evolution) newField(name string, d sdk.Data, mayRequire bool, depth int) *field {
 	s := d.Schema
-	if depth > depthMax || name == "" || e.lastID > fieldsMax || !hasType(s) && isVacant(d.Value) {
+	if depth > depthMax || name == "" || e.lastID > fieldsMax || !e.hasType(s) && isVacant(d.Value) {
 		return nil
 	}
 	e.lastID++
@@ -121,6 +127,8 @@ func (e *evolution) newField(name string, d sdk.Data, mayRequire bool, depth int
 		s, _ = sdk.Infer(d.Value)
 	}
 	switch {
+	case e.ofTopic && isMarkerSchema(s):
+		f.Type = &dataType{kind: kindBoolean}
 	case s.Type == sdk.Object && s.Name != tabular.VariableDecimal:
 		f.Type = &dataType{kind: kindStruct}
 		if e.fitStruct(f.Type, d, depth); len(f.Type.fields) == 0 {
@@ -137,7 +145,7 @@ func (e *evolution) newField(name string, d sdk.Data, mayRequire bool, depth int
 		e.lastID++
 		f.Type.fields = slices.Insert(f.Type.fields, 0, &field{ID: e.lastID, Name: "key", Required: true, Type: &dataType{kind: kindString}})
 	default:
-		f.Type = primitiveOf(s)
+		f.Type = new(primitiveOf(s))
 	}
 	return f
 }
@@ -159,21 +167,23 @@ func (e *evolution) newCollection(kind, name string, d sdk.Data, depth int) *dat
 }
 
 // hasType reports whether a schema contains a primitive type. Parquet cannot store other schemas.
-func hasType(s *sdk.Schema) bool {
+func (r *rules) hasType(s *sdk.Schema) bool {
 	switch {
 	case s == nil:
 		return false
+	case r.ofTopic:
+		return true
 	case s.Type == sdk.Object:
-		return slices.ContainsFunc(s.Fields, func(f sdk.Field) bool { return hasType(f.Schema) })
+		return slices.ContainsFunc(s.Fields, func(f sdk.Field) bool { return r.hasType(f.Schema) })
 	case s.Type == sdk.Array, s.Type == sdk.Map:
-		return hasType(s.Elem)
+		return r.hasType(s.Elem)
 	}
 	return true
 }
 
 // primitiveOf returns the type of a new column. A decimal that Iceberg cannot hold becomes a string.
-func primitiveOf(s *sdk.Schema) *dataType {
-	t := &dataType{kind: kindString}
+func primitiveOf(s *sdk.Schema) dataType {
+	t := dataType{kind: kindString}
 	switch kind, scale := tabular.KindOf(s); {
 	case kind == tabular.Bool:
 		t.kind = kindBoolean
@@ -207,7 +217,7 @@ func promotion(t *dataType, s *sdk.Schema) *dataType {
 		return nil
 	}
 	if wider := primitiveOf(s); t.kind == kindInt && wider.kind == kindLong || t.kind == kindFloat && wider.kind == kindDouble {
-		return wider
+		return new(wider)
 	}
 	return nil
 }

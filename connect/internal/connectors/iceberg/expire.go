@@ -16,6 +16,9 @@ const (
 	expireCountMin, expireCountMax = 10, 100
 	// snapshotsWarn is the number of snapshots at which the sink suggests their expiry.
 	snapshotsWarn = 5000
+	// topicSnapshotsMax limits the history of a topic's table, because each commit writes all snapshots again. It covers
+	// a day of commits at the default interval, with their compactions.
+	topicSnapshotsMax = 1600
 )
 
 // report shows the result of maintenance in the task's status. A later commit repeats the work.
@@ -34,12 +37,18 @@ func (t *table) maintain(ctx context.Context, m *metadata) {
 		t.report(ctx, "expire the snapshots", t.expire(ctx, m))
 	} else if len(m.Snapshots) >= snapshotsWarn && !t.warned {
 		t.warned = true
-		t.Logger.Warn("every snapshot makes commits slower: expire snapshots, or set "+expireKey+"=true", "table", t.name, "snapshots", len(m.Snapshots))
+		key := expireKey
+		if t.isOfTopic {
+			key = expireSetting
+		}
+		t.Logger.Warn("every snapshot makes commits slower: expire snapshots, or set "+key+"=true",
+			"table", t.name, "snapshots", len(m.Snapshots))
 	}
 }
 
 func (t *table) expire(ctx context.Context, m *metadata) error {
 	expired, err := m.expired(t.Now().UnixMilli())
+	expired = t.withExcess(expired, m)
 	if err != nil || len(expired) < expireCountMin {
 		return err
 	}
@@ -69,6 +78,15 @@ func (t *table) expire(ctx context.Context, m *metadata) error {
 	}
 	t.report(ctx, "delete the expired files", err)
 	return nil
+}
+
+// withExcess adds the snapshots beyond topicSnapshotsMax to the expired ones. The built-in catalog lists them in order,
+// and a topic's table has only one branch there.
+func (t *table) withExcess(expired []snapshot, m *metadata) []snapshot {
+	if excess := len(m.Snapshots) - topicSnapshotsMax; t.isOfTopic && m.isBuiltin && excess > len(expired) {
+		return m.Snapshots[:excess]
+	}
+	return expired
 }
 
 // manifestsOf returns the manifests of snapshots by path.

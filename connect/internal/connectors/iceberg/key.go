@@ -45,7 +45,7 @@ func keyColumnsOf(s schema, ids []int) (keys keyColumns, err error) {
 
 func (k keyColumns) names() (names []string) {
 	for _, f := range k {
-		names = append(names, f.Name)
+		names = append(names, f.source())
 	}
 	return names
 }
@@ -62,7 +62,7 @@ func (k keyColumns) ids() (ids []int) {
 func (k keyColumns) encode(r *rules, fields []tabular.Field) (string, error) {
 	var key []byte
 	for _, f := range k {
-		d, _ := r.find(fields, f.Name)
+		d, _ := r.find(fields, f.source())
 		if tabular.IsNull(d.Value) {
 			return "", nil
 		}

@@ -46,7 +46,11 @@ func (t *table) isSweepDue() bool {
 type sweep struct{}
 
 func (sweep) prepare(ctx context.Context, t *table, _ *inventory, _ *staged) error {
-	m := &t.loaded.Metadata
+	all, err := t.catalog.loadSnapshots(ctx, t.name, "all") // the task's metadata has only the heads
+	if err != nil {
+		return err
+	}
+	m := &all.Metadata
 	files, err := t.storage.list(ctx, t.loaded, m.Location+"/")
 	if err != nil {
 		return err

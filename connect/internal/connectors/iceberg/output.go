@@ -55,6 +55,9 @@ func (o *output) add(ctx context.Context, cells []byte) error {
 		return nil
 	}
 	o.unmeasured = 0
+	if err := o.writer.writeBatch(); err != nil {
+		return err
+	}
 	if o.writer.to.Size()-o.groupsBytes < o.groupBytes {
 		return ctx.Err()
 	}

@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"bytes"
+	"errors"
 	"strings"
 
 	"github.com/parquet-go/parquet-go"
@@ -121,44 +122,68 @@ func codecOf(name string) compress.Codec {
 
 // fileWriter writes one Parquet file in memory.
 type fileWriter struct {
-	layout  *layout
-	kinds   []parquet.Kind
-	file    bytes.Buffer
-	to      *parquet.GenericWriter[any] // Reset would erase the column paths, which Java's reader requires
-	values  []parquet.Row
+	layout *layout
+	kinds  []parquet.Kind
+	file   bytes.Buffer
+	to     *parquet.GenericWriter[any] // Reset would erase the column paths, which Java's reader requires
+	// The library is faster with several rows at a time. batch holds them, and values and cells hold their memory.
+	batch   []parquet.Row
+	values  []parquet.Value
+	cells   []byte
 	rows    int64
 	columns []stats // for each leaf
 }
 
 func newFileWriter(l *layout, codec string) *fileWriter {
-	w := &fileWriter{layout: l, values: []parquet.Row{nil}, columns: make([]stats, len(l.leaves))}
+	w := &fileWriter{layout: l, columns: make([]stats, len(l.leaves))}
 	for _, c := range l.leaves {
 		w.kinds = append(w.kinds, parquetLeaf(c.Type).Type().Kind())
 	}
-	w.to = parquet.NewGenericWriter[any](&w.file, parquet.NewSchema("table", parquetGroup(l.root)),
-		parquet.Compression(codecOf(codec)), parquet.DataPageVersion(1), parquet.CreatedBy("moldau", "1", ""))
+	schema := parquet.NewSchema("table", parquetGroup(l.root))
+	options := []parquet.WriterOption{
+		schema, parquet.Compression(codecOf(codec)), parquet.DataPageVersion(1), parquet.CreatedBy("moldau", "1", ""),
+		parquet.DataPageStatistics(false), // readers use the page index instead
+	}
+	for i, path := range schema.Columns() {
+		// The library would store the whole bounds, however large they are. The manifest has shortened ones.
+		if w.kinds[i] == parquet.ByteArray {
+			options = append(options, parquet.SkipPageBounds(path...))
+		}
+	}
+	w.to = parquet.NewGenericWriter[any](&w.file, options...)
 	return w
 }
 
 // add writes the encoded cells of a row. It does not keep the slice.
 func (w *fileWriter) add(cells []byte) error {
-	values := w.values[0][:0]
+	const batchRows, batchBytes = 64, 64 << 10
+	first := len(w.values)
+	w.cells = append(w.cells, cells...)
+	cells = w.cells[len(w.cells)-len(cells):]
 	for len(cells) > 0 {
 		var c cell
 		c, cells = nextCell(cells)
 		t := w.layout.leaves[c.leaf].Type
 		w.columns[c.leaf].add(t, c.value)
 		value := parquetValue(t, w.kinds[c.leaf], c.value)
-		values = append(values, value.Level(int(c.repetition), int(c.definition), c.leaf))
+		w.values = append(w.values, value.Level(int(c.repetition), int(c.definition), c.leaf))
 	}
-	w.values[0] = values
+	w.batch = append(w.batch, w.values[first:])
 	w.rows++
-	_, err := w.to.WriteRows(w.values)
+	if len(w.batch) < batchRows && len(w.cells) < batchBytes {
+		return nil
+	}
+	return w.writeBatch()
+}
+
+func (w *fileWriter) writeBatch() error {
+	_, err := w.to.WriteRows(w.batch)
+	w.batch, w.values, w.cells = w.batch[:0], w.values[:0], w.cells[:0]
 	return err
 }
 
 // close returns the complete file.
 func (w *fileWriter) close() ([]byte, error) {
-	err := w.to.Close()
+	err := errors.Join(w.writeBatch(), w.to.Close())
 	return w.file.Bytes(), err
 }

@@ -175,7 +175,7 @@ func newSpec(partitionBy string, root *dataType, ignoreCase bool) (spec, error) 
 			return s, fmt.Errorf("the record has no value for the partition column %s", term.column)
 		}
 		if _, err := newTransform(term.transform, source.Type); err != nil {
-			return s, fmt.Errorf("column %s: %w; convert the field with a transform such as TimestampConverter, or create the table yourself", term.column, err)
+			return s, fmt.Errorf("column %s: %w", term.column, err)
 		}
 		s.Fields = append(s.Fields, specField{source.ID, firstPartitionID + i, term.name, term.transform})
 	}

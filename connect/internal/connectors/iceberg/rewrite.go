@@ -54,6 +54,11 @@ func (p *replacement) copyRows(ctx context.Context, inv *inventory) error {
 		sequence = max(sequence, f.sequence)
 		p.expectedBytes += f.bytes
 	}
+	release, err := p.table.buffers.claim(ctx, min(p.expectedBytes, p.table.loaded.Metadata.targetBytes()))
+	if err != nil {
+		return err
+	}
+	defer release()
 	for _, f := range p.inputs {
 		omitted := inv.deleted(f.liveFile)
 		p.omitted = append(p.omitted, omitted)
@@ -61,7 +66,7 @@ func (p *replacement) copyRows(ctx context.Context, inv *inventory) error {
 			return err
 		}
 	}
-	err := p.flush(ctx)
+	err = p.flush(ctx)
 	for i := range p.files {
 		p.files[i].sequence = &sequence
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/moldau/moldau/connect/internal/connectors/internal/tabular"
 	"github.com/moldau/moldau/connect/sdk"
@@ -28,6 +29,8 @@ type rules struct {
 	evolve, ignoreCase, forceOptional, defaultForNull bool
 	// numericTimes accepts a number without a unit in a date or time column.
 	numericTimes bool
+	// ofTopic selects the names and conversions of a topic's table.
+	ofTopic bool
 	// ignore is called for a field that has no column. If it is nil, such a field is an error.
 	ignore func(name string)
 	// rounded is called for a column that rounds a value. If it is nil, such a value is an error.
@@ -45,6 +48,7 @@ type encoder struct {
 	rules
 	layout  *layout
 	columns [][]byte // the encoded cells of each leaf
+	value   []byte
 }
 
 func (e *encoder) encode(l *layout, r *sdk.Record) (row, error) {
@@ -83,8 +87,18 @@ func (e *encoder) put(f *field, d sdk.Data, l levels) error {
 	case kindMap:
 		return e.putMap(f.Type, d, l)
 	}
+	var isPlain bool
+	if e.value, isPlain = f.Type.appendPlain(slices.Grow(e.value[:0], 1), d); isPlain { // nil would mean null
+		e.putCell(f, l, e.value)
+		return nil
+	}
 	if e.evolve && promotion(f.Type, d.Schema) != nil {
 		return errNarrow
+	}
+	if e.ofTopic && d.Schema != nil {
+		value, err := f.Type.convertForTopic(d)
+		e.putCell(f, l, value)
+		return err
 	}
 	if !e.numericTimes && f.Type.isBareNumber(d) {
 		return errBareNumber
@@ -122,14 +136,15 @@ func (e *encoder) putNull(f *field, l levels) {
 }
 
 func (e *encoder) putStruct(t *dataType, d sdk.Data, l levels) error {
-	fields, err := tabular.FieldsOf(d)
+	var few [8]tabular.Field // saves an allocation for a small struct
+	fields, err := tabular.AppendFields(few[:0], d)
 	if err != nil {
 		return err
 	}
 	given := make([]bool, len(t.fields))
 	for i, f := range fields {
 		at := i // the fields are usually in the order of the columns
-		if i >= len(t.fields) || t.fields[i].Name != f.Name {
+		if i >= len(t.fields) || t.fields[i].source() != f.Name {
 			at = t.find(f.Name, e.ignoreCase)
 		}
 		switch {
@@ -158,7 +173,7 @@ func (e *encoder) putStruct(t *dataType, d sdk.Data, l levels) error {
 // unknown handles a field that has no column.
 func (e *encoder) unknown(f tabular.Field) error {
 	switch {
-	case isVacant(f.Value) && (!e.evolve || !hasType(f.Schema)):
+	case isVacant(f.Value) && (!e.evolve || !e.hasType(f.Schema)):
 	case e.ignore != nil && !e.evolve:
 		e.ignore(f.Name)
 	default:

@@ -129,7 +129,7 @@ func (t *dataType) clone() *dataType {
 
 // find returns the index of a struct's field, or -1. An exact match takes precedence.
 func (t *dataType) find(name string, ignoreCase bool) int {
-	i := slices.IndexFunc(t.fields, func(f *field) bool { return f.Name == name })
+	i := slices.IndexFunc(t.fields, func(f *field) bool { return f.source() == name })
 	if i < 0 && ignoreCase {
 		i = slices.IndexFunc(t.fields, func(f *field) bool { return strings.EqualFold(f.Name, name) })
 	}

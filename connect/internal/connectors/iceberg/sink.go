@@ -37,8 +37,9 @@ type sink struct {
 	addRecord    func(ctx context.Context, r *sdk.Record) error
 	beforeCommit func(ctx context.Context) error
 
-	bytes int64     // the size of the buffered rows
-	since time.Time // when the oldest buffered row arrived
+	buffers buffers
+	bytes   int64     // the size of the buffered rows
+	since   time.Time // when the oldest buffered row arrived
 	// next holds the offset after the last record of each partition. safe holds the offset before
 	// which the tables hold all records.
 	next, safe map[sdk.TopicPartition]int64
@@ -76,6 +77,7 @@ func (b *Builtin) openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, erro
 	if s.catalog, s.storage, err = b.connect(ctx, t); err != nil {
 		return nil, err
 	}
+	s.buffers = openBuffers(t.Memory)
 	s.requestFirstCompactions()
 	return s, nil
 }
@@ -97,7 +99,7 @@ func (s *sink) logRounded(f *field) {
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 	s.puts++
 	for i := range records {
-		if s.bytes >= s.Config.Number("iceberg.buffer.bytes") || len(s.tables) >= tablesMax {
+		if (s.bytes >= s.buffers.limit && !s.fit()) || len(s.tables) >= tablesMax {
 			if err := s.commit(ctx); err != nil {
 				return sdk.Partly(i, err)
 			}
@@ -159,7 +161,7 @@ func (s *sink) buffer(t *table, r row) {
 
 // commitIfDue commits if the interval has passed, and then continues the compaction.
 func (s *sink) commitIfDue(ctx context.Context) error {
-	if s.bytes == 0 || s.Now().Sub(s.since) >= s.commitInterval() {
+	if !s.fit() || s.bytes == 0 || s.Now().Sub(s.since) >= s.commitInterval() {
 		if err := s.commit(ctx); err != nil {
 			return err
 		}
@@ -237,6 +239,7 @@ func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 
 func (s *sink) Close() error {
 	s.stopCompaction()
+	s.buffers.account.Close()
 	s.catalog.client.Close()
 	s.storage.close()
 	return nil

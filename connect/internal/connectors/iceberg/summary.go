@@ -3,7 +3,6 @@ package iceberg
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"strconv"
 
 	"github.com/moldau/moldau/connect/internal/tables"
@@ -43,7 +42,6 @@ func (s *staged) summary(parent *snapshot) map[string]string {
 		operation = operationOverwrite
 	}
 	summary := map[string]string{"operation": cmp.Or(s.operation, operation), "engine-name": "moldau"}
-	maps.Copy(summary, s.after)
 	for _, count := range [...]struct{ name, removal string }{
 		{"data-files", "deleted-"}, {"records", "deleted-"}, {"files-size", "removed-"},
 		{"delete-files", "removed-"}, {"position-deletes", "removed-"}, {"equality-deletes", "removed-"},

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/connect/internal/connectors/internal/tabular"
 	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/protocol/topictable"
 )
 
 // changesMax is how often the sink tries to change the schema for one record.
@@ -33,6 +34,7 @@ type table struct {
 	// isOfTopic means that the task's position depends on the table, so the table must never lose a commit.
 	isOfTopic   bool
 	properties  map[string]string // further properties of a new table
+	newest      []sdk.Field       // the columns of the topic's newest record when the table began
 	sequence    int64             // the highest sequence number that the task has seen
 	committedMs int64             // when the task last committed rows
 }
@@ -67,6 +69,9 @@ func (t *table) load(ctx context.Context) error {
 		return err
 	}
 	m := &current.Metadata
+	if err := t.checkSource(m); err != nil {
+		return err
+	}
 	if t.layout == nil || t.loaded.Metadata.UUID != m.UUID || t.layout.schema.ID != m.SchemaID || t.layout.spec.ID != m.SpecID {
 		l, keys, err := t.name.describe(t.Config, m)
 		if err != nil {
@@ -145,7 +150,7 @@ func (t *table) try(s schema, p spec, r *sdk.Record) error {
 }
 
 func (t *table) create(ctx context.Context, r *sdk.Record, identifiers []string) error {
-	e := evolution{rules: t.encoder.rules, create: true}
+	e := evolution{rules: t.encoder.rules, create: true, newest: t.newest}
 	s, err := e.fit(schema{}, r.Value)
 	if err == nil && len(s.Fields) == 0 {
 		err = errors.New("the value must be a struct or a JSON object with at least one value: check the converter")
@@ -161,7 +166,11 @@ func (t *table) create(ctx context.Context, r *sdk.Record, identifiers []string)
 		s.Fields[at].Required, s.Identifiers = true, append(s.Identifiers, s.Fields[at].ID)
 	}
 	p, err := newSpec(t.setting("partition-by"), s.root(), e.ignoreCase)
-	if err == nil {
+	if err != nil && t.isOfTopic {
+		return fmt.Errorf("cannot create the table: %w: change the topic's %s", err, topictable.PartitionProperty)
+	} else if err != nil {
+		err = fmt.Errorf("%w; convert the field with a transform such as TimestampConverter, or create the table yourself", err)
+	} else {
 		err = t.try(s, p, r)
 	}
 	if err != nil {
@@ -182,7 +191,7 @@ func (t *table) create(ctx context.Context, r *sdk.Record, identifiers []string)
 // evolve changes the schema for a record that does not fit because of the given error.
 func (t *table) evolve(ctx context.Context, r *sdk.Record, misfit error) error {
 	m := &t.loaded.Metadata
-	e := evolution{rules: t.encoder.rules, oldID: m.LastColumnID}
+	e := evolution{rules: t.encoder.rules, oldID: m.LastColumnID, newest: t.newest}
 	s, err := e.fit(t.layout.schema, r.Value)
 	if err == nil && !e.changed {
 		err = misfit

@@ -5,10 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/moldau/moldau/connect/internal/tabletask"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/protocol/topictable"
 )
 
@@ -19,7 +23,9 @@ const topicBufferBytes = 32 << 20
 // tables make a commit store the invalid records first. It implements tabletask.Sink.
 type topicSink struct {
 	*sink
-	builtin *Builtin
+	builtin *Builtin // nil for an external catalog
+	// external holds the sink's properties for an external catalog.
+	external map[string]string
 	// given is the connector's configuration. The embedded sink has a configuration that is derived from it.
 	given         *sdk.Config
 	topic         string
@@ -32,24 +38,32 @@ type topicSink struct {
 
 	format  string // empty until the topic has had a value
 	columns recordColumns
+	scratch scratch
 	read    map[int32]int64 // the offset after the last record of each partition
 	gaps    gaps
+	// checkedAt is when the task last asked an external catalog whether its tables still exist.
+	checkedAt time.Time
 }
 
 // TopicSink returns the connector that writes the table of a topic.
-func (b *Builtin) TopicSink() *sdk.Connector {
+func (b *Builtin) TopicSink() *sdk.Connector { return topicConnector(b, nil) }
+
+func topicConnector(b *Builtin, external map[string]string) *sdk.Connector {
 	return &sdk.Connector{
 		Name: topictable.Class, Kind: sdk.Sink, About: "writes a topic to its Iceberg table",
 		Config: []sdk.Key{
 			{Name: topictable.ModeProperty, Default: topictable.Auto},
 			{Name: topictable.CommitProperty, Type: sdk.Long, Default: "60000"},
 			{Name: topictable.PartitionProperty}, {Name: tabletask.TopicIDKey}, {Name: tabletask.StopKey},
+			{Name: schemaapi.KeyStrategyProperty}, {Name: schemaapi.ValueStrategyProperty},
 		},
-		OpenSink: b.openTopicSink,
+		OpenSink: func(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
+			return b.openTopicSink(ctx, t, external)
+		},
 	}
 }
 
-func (b *Builtin) openTopicSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
+func (b *Builtin) openTopicSink(ctx context.Context, t *sdk.Task, external map[string]string) (sdk.SinkTask, error) {
 	if reason := t.Config.Text(tabletask.StopKey); reason != "" {
 		return nil, errors.New(reason)
 	}
@@ -57,7 +71,7 @@ func (b *Builtin) openTopicSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask,
 		return nil, fmt.Errorf("%s: %w", topictable.PartitionProperty, err)
 	}
 	s := &topicSink{
-		builtin: b, given: t.Config, topic: t.Config.Text("topics"),
+		builtin: b, external: external, given: t.Config, topic: t.Config.Text("topics"),
 		columns: newRecordColumns(), read: map[int32]int64{},
 	}
 	derived := *t
@@ -67,11 +81,16 @@ func (b *Builtin) openTopicSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask,
 		return nil, err
 	}
 	s.sink = inner.(*sink)
+	s.encoder.ofTopic = true
 	s.addRecord, s.beforeCommit = s.addToTopicTable, s.storeGaps
-	s.rows = &table{sink: s.sink, name: tableName(topictable.Table(s.topic)), isOfTopic: true}
-	s.invalid = &table{sink: s.sink, name: tableName(topictable.ErrorTable(s.topic)), isOfTopic: true}
-	s.tables[s.rows.name], s.tables[s.invalid.name] = s.rows, s.invalid
+	s.rows, s.invalid = s.newTable(topictable.Table(s.topic)), s.newTable(topictable.ErrorTable(s.topic))
 	return s, nil
+}
+
+func (s *topicSink) newTable(name string) *table {
+	t := &table{sink: s.sink, name: tableName(name), isOfTopic: true, properties: map[string]string{}}
+	s.tables[t.name] = t
+	return t
 }
 
 // sinkConfig returns the configuration of the embedded sink.
@@ -82,11 +101,13 @@ func (s *topicSink) sinkConfig(upserts bool) *sdk.Config {
 	if !upserts {
 		partitionBy = cmp.Or(partitionBy, byDay)
 	}
-	if partitionBy == topictable.Unpartitioned {
+	if strings.EqualFold(partitionBy, topictable.Unpartitioned) {
 		partitionBy = ""
 	}
 	values := map[string]string{
 		"iceberg.tables":                        rows + "," + invalid,
+		"iceberg.tables.auto-create-enabled":    "true",
+		"iceberg.tables.evolve-schema-enabled":  "true",
 		"iceberg.tables.schema-force-optional":  "true",
 		"iceberg.control.commit.interval-ms":    s.given.Text(topictable.CommitProperty),
 		"iceberg.buffer.bytes":                  fmt.Sprint(topicBufferBytes),
@@ -94,21 +115,39 @@ func (s *topicSink) sinkConfig(upserts bool) *sdk.Config {
 		tablePrefix + rows + ".partition-by":    partitionBy,
 		tablePrefix + invalid + ".partition-by": byDay,
 	}
+	maps.Copy(values, s.external)
 	adapt("", values)
 	c, _ := sdk.NewConfig(slices.Concat(catalogKeys(), cloudKeys(), tableKeys()), values) // the values are valid
+	c.Host.Identity = true                                                                // the worker's operator has chosen the catalog
 	return c
 }
 
 // Flush restarts the task soon after one of its tables was dropped, even if no record arrives.
 func (s *topicSink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) {
-	for _, t := range []*table{s.rows, s.invalid} {
-		if t.loaded != nil && !s.builtin.Has(t.loaded.Metadata.UUID) {
-			return nil, errReplaced
-		}
+	if err := s.checkTables(ctx); err != nil {
+		return nil, err
 	}
 	safe, err := s.sink.Flush(ctx)
 	s.reportProblems()
 	return safe, err
+}
+
+// checkTables asks an external catalog once for each commit interval.
+func (s *topicSink) checkTables(ctx context.Context) (err error) {
+	isDue := s.builtin == nil && s.Now().Sub(s.checkedAt) >= s.commitInterval()
+	if isDue {
+		s.checkedAt = s.Now()
+	}
+	for _, t := range []*table{s.rows, s.invalid} {
+		switch {
+		case t.loaded == nil || err != nil:
+		case isDue:
+			err = t.load(ctx)
+		case s.builtin != nil && !s.builtin.Has(t.loaded.Metadata.UUID):
+			err = errReplaced
+		}
+	}
+	return err
 }
 
 // errReplaced restarts the task of a topic's table, which then resumes at the positions in the catalog.

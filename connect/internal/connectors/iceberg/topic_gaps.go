@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -18,7 +19,9 @@ const missingReportTime, invalidReportTime = 7 * 24 * time.Hour, 24 * time.Hour
 type gaps struct {
 	// starts holds the log start offsets when a new append table began. The earlier offsets are not missing.
 	starts []int64
-	missed map[int32][]tables.Range
+	// firstEnds holds the end offsets when an append table began. Earlier offsets may have been compacted before.
+	firstEnds []int64
+	missed    map[int32][]tables.Range
 }
 
 func (s *topicSink) newGaps(topic tabletask.Topic) gaps {
@@ -26,10 +29,24 @@ func (s *topicSink) newGaps(topic tabletask.Topic) gaps {
 	isNew := !slices.ContainsFunc(s.resumed, func(p position) bool { return p != position{} })
 	if isNew && s.changes == nil {
 		for _, p := range topic.Partitions {
-			g.starts = append(g.starts, p.Start)
+			g.starts, g.firstEnds = append(g.starts, p.Start), append(g.firstEnds, p.End)
 		}
+		ends, _ := json.Marshal(g.firstEnds) // cannot fail
+		s.rows.properties[tables.FirstEndsProperty] = string(ends)
+	}
+	if t := s.rows; t.loaded != nil {
+		g.firstEnds = nil
+		_ = json.Unmarshal([]byte(t.loaded.Metadata.Properties[tables.FirstEndsProperty]), &g.firstEnds) // absent for upserts
 	}
 	return g
+}
+
+// Compacted implements tabletask.Sink.
+func (s *topicSink) Compacted(partition int32, from, end int64) {
+	if int(partition) < len(s.gaps.firstEnds) {
+		from = max(from, s.gaps.firstEnds[partition])
+	}
+	_ = s.Missed(partition, from, end) // fails only for upserts
 }
 
 // Missed implements tabletask.Sink. An upsert table that has rows of the partition could miss their deletions.
@@ -45,8 +62,11 @@ func (s *topicSink) Missed(partition int32, from, end int64) error {
 		return fmt.Errorf("the offsets %d to %d of %s-%d were deleted before the task read them, so the table may "+
 			"have outdated rows: %s", from, end-1, s.topic, partition, tabletask.ReloadRemedy(s.topic))
 	}
+	isFirst := len(s.gaps.missed) == 0
 	s.gaps.missed[partition] = tables.AddRanges(s.gaps.missed[partition], tables.Range{First: from, Last: end - 1})
-	s.reportProblems()
+	if isFirst {
+		s.reportProblems()
+	}
 	return nil
 }
 
@@ -112,10 +132,10 @@ func (s *topicSink) reportProblems() {
 		}
 	}
 	if len(s.gaps.missed) > 0 || isRecent(missingMs, missingReportTime) {
-		missing = fmt.Sprintf("The table %s lacks records that were deleted before the task read them. "+
+		missing = fmt.Sprintf("The table %s lacks records that were deleted or compacted before the task read them. "+
 			"Its properties %s* list their offsets.", s.rows.name, tables.MissingPrefix)
 	}
-	if t := s.invalid; t.loaded != nil && isRecent(t.loaded.Metadata.lastAppendMs(t.committedMs), invalidReportTime) {
+	if t := s.invalid; t.loaded != nil && isRecent(t.loaded.Metadata.lastSnapshotMs(t.committedMs), invalidReportTime) {
 		invalid = fmt.Sprintf("The table %s lacks invalid records. The table %s has them, with the causes.",
 			s.rows.name, t.name)
 	}
@@ -124,12 +144,10 @@ func (s *topicSink) reportProblems() {
 	s.ReportProblem("partitioning", partitioning)
 }
 
-// lastAppendMs returns the time of the last snapshot that has added records, or atLeast if that is later.
-func (m *metadata) lastAppendMs(atLeast int64) int64 {
+// lastSnapshotMs returns the time of the last snapshot, or atLeast if that is later.
+func (m *metadata) lastSnapshotMs(atLeast int64) int64 {
 	for _, s := range m.Snapshots {
-		if s.Summary["operation"] == operationAppend {
-			atLeast = max(atLeast, s.TimestampMs)
-		}
+		atLeast = max(atLeast, s.TimestampMs)
 	}
 	return atLeast
 }

@@ -2,10 +2,12 @@ package iceberg
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"net/http"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -71,6 +73,13 @@ func (t *table) missingOfTopic(s *staged) (rows []*row) {
 // Resume implements tabletask.Sink.
 func (s *topicSink) Resume(ctx context.Context, topic tabletask.Topic) (r tabletask.Resumption, err error) {
 	s.id, s.decoder = topic.ID, topic.Decoder
+	source := topic.Cluster + "/" + base64.RawURLEncoding.EncodeToString(s.id[:])
+	for _, t := range []*table{s.rows, s.invalid} {
+		t.properties[tables.ComparedProperty] = source
+		if s.builtin == nil {
+			t.properties[sourceProperty] = source
+		}
+	}
 	if err := s.chooseMode(ctx, topic.IsCompacted); err != nil {
 		return r, err
 	}
@@ -81,6 +90,8 @@ func (s *topicSink) Resume(ctx context.Context, topic tabletask.Topic) (r tablet
 	}
 	if s.rows.loaded != nil {
 		s.format = s.rows.loaded.Metadata.Properties[tables.FormatProperty]
+	} else if err := s.readNewestSchema(ctx, topic); err != nil {
+		return r, err
 	}
 	s.resumed = make([]position, len(topic.Partitions))
 	for i := range topic.Partitions {
@@ -154,6 +165,9 @@ func (s *topicSink) loadAndCompare(ctx context.Context, t *table, topic tabletas
 	if stored[t.positionKey(s.partition(int32(len(topic.Partitions))))] != "" {
 		return s.errAhead(int32(len(topic.Partitions)))
 	}
+	// After a restore or a failover, a record that compaction has removed may have been another one.
+	source := t.properties[tables.ComparedProperty]
+	hasMoved := stored[tables.ComparedProperty] != source
 	for i, p := range topic.Partitions {
 		at := t.storedPosition(s.partition(int32(i)))
 		if at.Next > p.End {
@@ -166,22 +180,36 @@ func (s *topicSink) loadAndCompare(ctx context.Context, t *table, topic tabletas
 		if err != nil {
 			return err
 		}
-		if (last == nil && !topic.IsCompacted) || (last != nil && checksumOf(last) != at.checksum) {
+		switch {
+		case last == nil && topic.IsCompacted && hasMoved:
+			return fmt.Errorf("the table may be ahead of its topic, because it comes from another cluster or topic, "+
+				"and compaction has removed offset %d of %s-%d: %s",
+				at.Next-1, s.topic, i, tabletask.ReloadRemedy(s.topic))
+		case (last == nil && !topic.IsCompacted) || (last != nil && checksumOf(last) != at.checksum):
 			return s.errAhead(int32(i))
 		}
 	}
-	return nil
+	if !hasMoved {
+		return nil
+	}
+	update := object{"action": "set-properties", "updates": object{tables.ComparedProperty: source}}
+	_, err := t.catalog.commit(ctx, t.name, &t.loaded.Metadata, nil, update)
+	return err
 }
 
 // bind fails if the table belongs to an earlier topic with the same name. Only the catalog knows about a recovery
 // that has given the table to this topic.
 func (s *topicSink) bind(ctx context.Context, t *table) error {
 	m := &t.loaded.Metadata
-	if m.Properties[tables.TopicPrefix+s.topic] == fmt.Sprint(s.digest()) {
+	if !m.isBuiltin || m.Properties[tables.TopicPrefix+s.topic] == fmt.Sprint(s.digest()) {
 		return nil
 	}
 	update := object{"action": tables.AddTopic, "topic": s.topic, "topic-digest": s.digest()}
 	_, err := t.catalog.commit(ctx, t.name, m, nil, update)
+	if hasStatus(err, http.StatusBadRequest) {
+		return fmt.Errorf("topic %s was recreated or is in another cluster: %s; to keep the table after a restore or "+
+			"a failover, run 'moldau table recover --rebind'", s.topic, tabletask.ReloadRemedy(s.topic))
+	}
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/moldau/moldau/connect/internal/tables"
 	"github.com/moldau/moldau/connect/internal/tabletask"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/protocol/topictable"
 )
 
 // The values of tables.FormatProperty.
@@ -27,6 +27,9 @@ const (
 	valueColumn  = "value"
 	errorColumn  = "error"
 )
+
+// newKeyRemedy is the advice for a captured table whose primary key has changed. The topic keeps rows with the old keys.
+const newKeyRemedy = "take a snapshot into a new topic"
 
 // errorBytesMax limits the cause that is stored with an invalid record.
 const errorBytesMax = 4096
@@ -56,7 +59,7 @@ func (c recordColumns) binary(name string, b []byte) tabular.Field {
 }
 
 // origin returns the column _kafka. A timestamp is null if the record has none, or if readers could not represent it.
-func (c recordColumns) origin(r *kgo.Record) tabular.Field {
+func (c recordColumns) origin(r *kgo.Record, value *sdk.Struct) tabular.Field {
 	const year10000Ms = 253402300800000
 	var timestamp any
 	if ms := r.Timestamp.UnixMilli(); ms >= 0 && ms < year10000Ms {
@@ -67,8 +70,15 @@ func (c recordColumns) origin(r *kgo.Record) tabular.Field {
 		values := []any{strings.ToValidUTF8(h.Key, "\uFFFD"), c.binary("", h.Value).Value}
 		headers[i] = &sdk.Struct{Schema: c.header, Values: values}
 	}
-	value := &sdk.Struct{Schema: c.kafka, Values: []any{r.Partition, r.Offset, timestamp, headers}}
+	value.Schema, value.Values = c.kafka, append(value.Values[:0], r.Partition, r.Offset, timestamp, headers)
 	return tabular.Field{Name: kafkaColumn, Schema: c.kafka, Value: value}
+}
+
+// scratch holds the memory for one record, which the encoder does not keep.
+type scratch struct {
+	record     sdk.Record
+	value, row []tabular.Field
+	origin     sdk.Struct
 }
 
 // undecoded is the value of a record that does not have the table's format.
@@ -92,7 +102,7 @@ func (s *topicSink) Decode(ctx context.Context, raw *kgo.Record, r *sdk.Record) 
 		if hasSchemas {
 			s.format = formatSchema
 		}
-		s.rows.properties = map[string]string{tables.FormatProperty: s.format}
+		s.rows.properties[tables.FormatProperty] = s.format
 	}
 	if s.format == formatBinary {
 		r.Value = s.columns.binary("", raw.Value).Data
@@ -116,8 +126,9 @@ func (s *topicSink) addToTopicTable(ctx context.Context, r *sdk.Record) error {
 	case errors.Is(err, errNothingToDelete):
 		return tabular.Skip(err.Error())
 	case tabular.IsInvalid(err) && s.changes != nil:
-		return tabular.Invalid("%w; an upsert table cannot skip a record: replace the record of its key and wait "+
-			"for compaction, or drop the table and set %s=%s", err, topictable.ModeProperty, topictable.Append)
+		return tabular.Invalid("%w. An upsert table cannot skip a record. If only this one is wrong, write its key "+
+			"again, and lower the topic's max.compaction.lag.ms and min.compaction.lag.ms until compaction removes it",
+			err)
 	case tabular.IsInvalid(err):
 		t = s.invalid
 		encoded, err = s.encodeInvalid(ctx, r, err)
@@ -136,7 +147,7 @@ func (s *topicSink) encodeInvalid(ctx context.Context, r *sdk.Record, cause erro
 	text = strings.ToValidUTF8(text[:min(len(text), errorBytesMax)], "")
 	c := change{row: []tabular.Field{
 		s.columns.binary(keyColumn, raw.Key), s.columns.binary(valueColumn, raw.Value),
-		{Name: errorColumn, Schema: s.columns.text, Value: text}, s.columns.origin(raw),
+		{Name: errorColumn, Schema: s.columns.text, Value: text}, s.columns.origin(raw, &s.scratch.origin),
 	}}
 	shaped := *r
 	shaped.Value = c.value()
@@ -156,18 +167,21 @@ func (s *topicSink) encodeRecord(ctx context.Context, r *sdk.Record) (row, error
 	if err != nil {
 		return row{}, err
 	}
-	shaped := *r
+	shaped := &s.scratch.record
+	*shaped = *r
 	if c.op != opTruncate {
-		if shaped.Key, err = s.addKey(ctx, &c, tabletask.Raw(r).Key); err != nil {
+		c.row, c.before = renameReserved(c.row), renameReserved(c.before)
+		if shaped.Key, err = s.addKey(ctx, &c, r); err != nil {
 			return row{}, err
 		}
-		c.row = append(c.row, s.columns.origin(tabletask.Raw(r)))
+		c.row = append(c.row, s.columns.origin(tabletask.Raw(r), &s.scratch.origin))
+		s.scratch.row = c.row[:0]
 	}
 	if s.changes != nil {
-		return s.rows.encodeParsed(ctx, c, &shaped)
+		return s.rows.encodeParsed(ctx, c, shaped)
 	}
 	shaped.Value = c.value()
-	return s.rows.encode(ctx, &shaped)
+	return s.rows.encode(ctx, shaped)
 }
 
 // changeOf returns the effect of a record, with the columns of its value.
@@ -179,7 +193,8 @@ func (s *topicSink) changeOf(r *sdk.Record) (c change, err error) {
 	case s.changes == nil && isNull:
 		return change{}, nil
 	case s.changes == nil:
-		return change{row: columnsOf(valueColumn, r.Value)}, nil
+		s.scratch.value = appendColumns(s.scratch.value[:0], valueColumn, r.Value)
+		return change{row: s.scratch.value}, nil
 	case r.Truncate != nil:
 		return change{op: opTruncate}, nil
 	case isNull:
@@ -195,45 +210,53 @@ func (s *topicSink) changeOf(r *sdk.Record) (c change, err error) {
 }
 
 // columnsOf returns the fields of a struct, or one column for any other value.
-func columnsOf(name string, d sdk.Data) []tabular.Field {
+func columnsOf(name string, d sdk.Data) []tabular.Field { return appendColumns(nil, name, d) }
+
+func appendColumns(empty []tabular.Field, name string, d sdk.Data) []tabular.Field {
 	if _, isStruct := d.Value.(*sdk.Struct); isStruct {
-		fields, _ := tabular.FieldsOf(d) // a null struct has no fields
+		fields, _ := tabular.AppendFields(empty, d) // a null struct has no fields
 		return fields
 	}
-	return []tabular.Field{{Name: name, Data: d}}
+	return append(empty, tabular.Field{Name: name, Data: d})
 }
 
 // addKey adds the columns of a record's key to a change, and returns the key that identifies the row.
-func (s *topicSink) addKey(ctx context.Context, c *change, raw []byte) (sdk.Data, error) {
+func (s *topicSink) addKey(ctx context.Context, c *change, r *sdk.Record) (sdk.Data, error) {
+	raw := tabletask.Raw(r).Key
 	if raw == nil && s.changes != nil {
 		return sdk.Data{}, tabular.Invalid("the record has no key")
 	}
 	identity := change{row: []tabular.Field{s.columns.binary(keyColumn, raw)}}
 	if s.format == formatBinary {
-		c.row = append(identity.row, c.row...)
+		c.row = append(append(s.scratch.row[:0], identity.row...), c.row...)
 		return identity.value(), nil
 	}
 	key, err := s.decoder.Key(ctx, raw)
 	if err != nil {
 		return key, err
 	}
-	if s.isIdentifiedByFields(key) {
+	if s.isIdentifiedByFields(key, r.Value, c) {
 		if !tabular.IsObject(key.Value) {
 			return key, tabular.Invalid("the record's key has no fields, unlike the earlier keys")
 		}
-		return key, nil
+		fields := renameReserved(columnsOf(keyColumn, key))
+		if !c.isEvent && !s.agrees(c, fields) {
+			return key, tabular.Invalid("the record's key differs from the fields of its value with the same names")
+		}
+		return sdk.Data{Value: tabular.Fields(fields)}, nil
 	}
 	var fields []tabular.Field
 	if !tabular.IsNull(key.Value) {
-		fields = slices.DeleteFunc(columnsOf(keyColumn, key), func(f tabular.Field) bool {
+		fields = slices.DeleteFunc(renameReserved(columnsOf(keyColumn, key)), func(f tabular.Field) bool {
 			_, isInValue := s.encoder.find(c.row, f.Name)
 			return isInValue
 		})
 	}
 	identity.row[0].Name = rawKeyColumn
-	c.row, c.before, c.isEvent = slices.Concat(fields, c.row, identity.row), nil, false
+	c.row = append(append(append(s.scratch.row[:0], fields...), c.row...), identity.row...)
+	c.before, c.isEvent = nil, false
 	if c.op == opDelete {
-		c.row = identity.row
+		c.row = append(c.row[:0], identity.row...)
 	}
 	if s.changes == nil {
 		return key, nil
@@ -243,16 +266,27 @@ func (s *topicSink) addKey(ctx context.Context, c *change, raw []byte) (sdk.Data
 
 // isIdentifiedByFields reports whether the fields of the key identify a row. That holds for the primary key of a
 // captured table, whose bytes change with its schema. Any other key identifies a row by its bytes, as in compaction.
-func (s *topicSink) isIdentifiedByFields(key sdk.Data) bool {
+func (s *topicSink) isIdentifiedByFields(key, value sdk.Data, c *change) bool {
 	switch {
 	case s.changes == nil:
 		return false
 	case s.rows.loaded != nil:
 		return s.rows.keys[0].Name != rawKeyColumn
-	case key.Schema == nil || len(key.Schema.Fields) == 0 || !strings.HasSuffix(key.Schema.Name, ".Key"):
+	case key.Schema == nil || len(key.Schema.Fields) == 0 || value.Schema == nil:
 		return false
 	}
-	return !slices.ContainsFunc(key.Schema.Fields, func(f sdk.Field) bool {
+	table, isKey := strings.CutSuffix(key.Schema.Name, ".Key")
+	isUnwrapped := value.Schema.Name == table+".Value" && s.agrees(c, renameReserved(columnsOf(keyColumn, key)))
+	isCaptured := isKey && (c.isEvent || isUnwrapped || value.Schema.Name == table+".Envelope")
+	return isCaptured && !slices.ContainsFunc(key.Schema.Fields, func(f sdk.Field) bool {
 		return slices.Contains([]sdk.Type{sdk.Float32, sdk.Float64, sdk.Array, sdk.Map, sdk.Object}, f.Schema.Type)
+	})
+}
+
+// agrees reports whether the fields of a key have values, and whether those are the row's values.
+func (s *topicSink) agrees(c *change, key []tabular.Field) bool {
+	return !slices.ContainsFunc(key, func(f tabular.Field) bool {
+		d, isInRow := s.encoder.find(c.row, f.Name)
+		return f.Value == nil || (isInRow && !reflect.DeepEqual(d.Value, f.Value))
 	})
 }

@@ -22,6 +22,7 @@ import (
 type topicSite struct {
 	*site
 	tabletask.Decoder
+	clusterID   string
 	id          [16]byte
 	isCompacted bool
 	start       int64
@@ -50,11 +51,12 @@ func (s *topicSite) resume(committed int64, receipt string) (*topicSink, tableta
 	connector := (&Builtin{Warehouse: s.warehouse, Transport: catalog.Transport, Has: catalog.Has}).TopicSink()
 	task := conntest.OpenSink(s.t, connector, conntest.Config{"topics": "t"}).(*topicSink)
 	r, err := task.Resume(s.t.Context(), tabletask.Topic{
-		ID: s.id, IsCompacted: s.isCompacted, Decoder: s,
+		Cluster: s.clusterID, ID: s.id, IsCompacted: s.isCompacted, Decoder: s,
 		Partitions: []tabletask.Partition{
 			{Start: s.start, End: int64(len(s.records)), Committed: committed, Receipt: receipt},
 		},
-		RecordAt: func(_ context.Context, _ int32, offset int64) (*kgo.Record, error) { return s.records[offset], nil },
+		NewestValue: func(context.Context) ([]byte, error) { return nil, nil },
+		RecordAt:    func(_ context.Context, _ int32, offset int64) (*kgo.Record, error) { return s.records[offset], nil },
 	})
 	return task, r, err
 }
@@ -66,9 +68,7 @@ func (s *topicSite) newTask() *topicSink {
 	return task
 }
 
-// deliver commits the records from an offset.
-func (s *topicSite) deliver(task *topicSink, from int) error {
-	var batch []sdk.Record
+func (s *topicSite) decode(task *topicSink, from int) (batch []sdk.Record) {
 	for _, raw := range s.records[from:] {
 		if raw != nil {
 			r := sdk.Record{Offset: raw.Offset, Time: raw.Timestamp, Origin: raw}
@@ -77,7 +77,12 @@ func (s *topicSite) deliver(task *topicSink, from int) error {
 			batch = append(batch, r)
 		}
 	}
-	if err := task.Put(s.t.Context(), batch); err != nil {
+	return batch
+}
+
+// deliver commits the records from an offset.
+func (s *topicSite) deliver(task *topicSink, from int) error {
+	if err := task.Put(s.t.Context(), s.decode(task, from)); err != nil {
 		return err
 	}
 	return task.Drain(s.t.Context())
@@ -177,6 +182,35 @@ func TestTopicTableContinuesAfterRebind(t *testing.T) {
 	s.produce("c")
 	must(t, s.deliver(s.newTask(), 1))
 	s.expectTable(3, 0)
+}
+
+func TestMovedTopicTableNeedsItsLastRecords(t *testing.T) {
+	s := newTopicSite(t)
+	s.isCompacted = true
+	s.produce("a b")
+	must(t, s.deliver(s.newTask(), 0))
+	s.clusterID = "restored"
+	last := s.records[1]
+	s.records[1] = nil
+	_, _, err := s.resume(2, "")
+	expectError(t, err, "may be ahead of its topic")
+	s.records[1] = last
+	s.newTask()
+	s.records[1] = nil
+	s.newTask()
+}
+
+func TestTopicTableLimitsItsSnapshots(t *testing.T) {
+	m := &metadata{Snapshots: make([]snapshot, topicSnapshotsMax+12), isBuiltin: true}
+	for i := range m.Snapshots {
+		m.Snapshots[i].ID = int64(i)
+	}
+	if got := (&table{isOfTopic: true}).withExcess(nil, m); len(got) != 12 || got[11].ID != 11 {
+		t.Errorf("%d snapshots of a topic's table expire", len(got))
+	}
+	if got := (&table{}).withExcess(nil, m); len(got) != 0 {
+		t.Errorf("%d snapshots of a sink's table expire", len(got))
+	}
 }
 
 // Compaction leaves delete files whose rows no longer exist, so Iceberg's totals would give another count.

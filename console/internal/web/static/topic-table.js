@@ -10,6 +10,7 @@ import { empty, link, poll, table } from './page.js';
  * @typedef {object} IcebergTable
  * @property {string} name
  * @property {string[]} topics
+ * @property {string} [catalog] The URL of an external catalog, which has the table's size and time.
  * @property {string} location Empty until the table exists.
  * @property {number} rows
  * @property {number} bytes
@@ -48,8 +49,8 @@ function row(c, t) {
   const color = task?.state === 'RUNNING' ? 'on' : task?.state === 'FAILED' ? 'bad' : 'warn';
   const state = task
     && h('a', { class: `tag ${color}`, href: link(c, 'connectors', task.connector) }, task.state.toLowerCase());
-  return [
-    [h('b', { class: 'wrap' }, t.name), ' ', state], number(t.rows), bytes(t.bytes),
-    typeof task?.lag === 'number' ? number(task.lag) : '', t.location ? ago(t.updatedMs) : 'not created yet',
-  ];
+  const name = [h('b', { class: 'wrap' }, t.name), ' ', state];
+  const lag = typeof task?.lag === 'number' ? number(task.lag) : '';
+  if (t.catalog) return [name, '', '', lag, `in ${t.catalog}`];
+  return [name, number(t.rows), bytes(t.bytes), lag, t.location ? ago(t.updatedMs) : 'not created yet'];
 }

@@ -44,14 +44,22 @@ type Skip string
 
 func (s Skip) Error() string { return string(s) }
 
-// FieldsOf returns the fields of a struct or a map.
-func FieldsOf(d sdk.Data) ([]Field, error) {
+// Fields is the value of a row that a sink has assembled itself.
+type Fields []Field
+
+// FieldsOf returns the fields of a struct, a map or a Fields.
+func FieldsOf(d sdk.Data) ([]Field, error) { return AppendFields([]Field{}, d) }
+
+// AppendFields is like FieldsOf, but it may use the memory of an empty slice.
+func AppendFields(empty []Field, d sdk.Data) ([]Field, error) {
 	switch v := d.Value.(type) {
+	case Fields:
+		return v, nil
 	case *sdk.Struct:
 		if v == nil {
 			break
 		}
-		fields := make([]Field, len(v.Values))
+		fields := slices.Grow(empty, len(v.Values))[:len(v.Values)]
 		for i, f := range v.Schema.Fields {
 			fields[i] = Field{f.Name, sdk.Data{Schema: f.Schema, Value: v.Values[i]}}
 		}
@@ -81,7 +89,8 @@ func isNull(value any) bool {
 func isObject(value any) bool {
 	_, isStruct := value.(*sdk.Struct)
 	_, isMap := value.(map[string]any)
-	return isStruct || isMap
+	_, isFields := value.(Fields)
+	return isStruct || isMap || isFields
 }
 
 func indexOf(fields []Field, name string) int {
