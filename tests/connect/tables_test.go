@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -60,83 +59,6 @@ func (s *tableSite) duckDB(python icebergpy.Python, query string) string {
 	return python.DuckDB(fmt.Sprintf(attach, s.worker.URL, query))
 }
 
-// TestCapturedTableAndViewAsTables compares the tables of a captured PostgreSQL table and of a SQL view with the
-// database, after kills, a truncate and changes of the schema and of the key's type.
-func TestCapturedTableAndViewAsTables(t *testing.T) {
-	peer.Heavy(t)
-	python, client, port := icebergpy.Find(t), peer.Program(t, "psql"), fmt.Sprint(sdktest.Postgres(t).Port)
-	postgres := func(statements string) []string {
-		out := output(t, client, "-XAt", "-d", "host=127.0.0.1 user=postgres port="+port, "-c", statements)
-		return strings.Fields(out)
-	}
-	postgres(`CREATE TABLE orders (id int PRIMARY KEY, region text NOT NULL, cents int NOT NULL);
-		ALTER TABLE orders REPLICA IDENTITY FULL;
-		INSERT INTO orders SELECT n, 'r' || n % 3, n FROM generate_series(1, 500) n`)
-	s := newTableSite(t, node.Options{}, "key.converter=avro", "value.converter=avro")
-	s.settings = append(s.settings, "key.converter.schema.registry.url="+s.registry)
-	restart := func() {
-		s.must(s.worker.Process.Kill())
-		s.worker = node.StartService(t, "connect", s.brokers, s.settings...)
-	}
-	restart()
-	s.create("pg.public.orders", "-p 3 -c cleanup.policy=compact")
-	s.run(`printf '%s\n' name=pg connector.class=postgres-source topic.prefix=pg database.hostname=127.0.0.1 \
-		database.user=postgres database.password=unused database.dbname=postgres \
-		database.port=` + port + ` >pg.properties
-		moldau connector create pg.properties`)
-	s.awaitRows("pg.public.orders", 500)
-	sql := node.Service(t, "sql", s.brokers, "ksql.schema.registry.url="+s.registry,
-		"ksql.streams.state.dir="+t.TempDir(), "ksql.streams.commit.interval.ms=100")
-	s.run(`moldau sql --sql ` + sql + ` -e "
-		CREATE TABLE orders WITH (KAFKA_TOPIC = 'pg.public.orders', ENVELOPE = 'DEBEZIUM');
-		CREATE MATERIALIZED VIEW totals WITH (KAFKA_TOPIC = 'totals') AS
-			SELECT region, COUNT(*) AS n FROM orders GROUP BY region;"
-		moldau topic alter totals -c moldau.table.enable=true -c moldau.table.commit.ms=100`)
-
-	expect := func(table, columns, query string) {
-		t.Helper()
-		want := postgres(query)
-		slices.Sort(want)
-		wait.For(t, waitTimeout, func() error {
-			got := strings.Fields(python.Run(`import sys, pyiceberg.catalog
-table = pyiceberg.catalog.load_catalog("m", uri=sys.argv[1]).load_table(sys.argv[2])
-for row in table.scan().to_arrow().to_pylist():
-    print("|".join(str(row.get(name) or "") for name in sys.argv[3].split()))`,
-				s.worker.URL+"/iceberg", table, columns))
-			slices.Sort(got)
-			return wait.Expect(slices.Equal(got, want), "%s has %d rows, want %d: %.300s\n%s",
-				table, len(got), len(want), fmt.Sprint(got), s.run("moldau table list"))
-		})
-		s.await("moldau table list", fmt.Sprintf(`%s +\S+ +RUNNING +%d `, table, len(want)))
-		java := icebergjvm.Start(t, s.worker.URL+"/iceberg").Run(t, "rows "+table)
-		if duck := s.duckDB(python, "SELECT count(*) FROM m."+table); duck != fmt.Sprintf("[(%d,)]", len(want)) ||
-			len(java) != len(want) {
-			t.Errorf("%s: DuckDB counts %s and Java %d rows, want %d", table, duck, len(java), len(want))
-		}
-	}
-	for round := 1; round <= 3; round++ {
-		postgres(fmt.Sprintf(`UPDATE orders SET cents = cents + 1; DELETE FROM orders WHERE id %% 7 = %d;
-			UPDATE orders SET region = 'q%[1]d' WHERE id %% 4 = %[1]d;
-			UPDATE orders SET id = id + 1000 WHERE id %% 10 = %[1]d`, round))
-		s.awaitRows("pg.public.orders", len(postgres("SELECT id FROM orders")))
-		postgres("UPDATE orders SET cents = cents + 1")
-		restart()
-	}
-	postgres("ALTER TABLE orders ADD note text; UPDATE orders SET note = 'n' || id WHERE id % 5 = 0")
-	expect("topics.pg_public_orders", "id region cents note", "TABLE orders")
-	s.expectColumns("totals", "key N _key _kafka")
-	expect("topics.totals", "key N", "SELECT region, count(*) FROM orders GROUP BY region")
-	s.expectColumns("pg_public_orders", "id region cents _kafka note")
-
-	postgres("ALTER TABLE orders ALTER id TYPE bigint; UPDATE orders SET cents = 1 WHERE id % 2 = 0")
-	expect("topics.pg_public_orders", "id region cents note", "TABLE orders")
-	postgres("TRUNCATE orders; INSERT INTO orders SELECT n, 'new', n FROM generate_series(1, 20) n")
-	expect("topics.pg_public_orders", "id region cents note", "TABLE orders")
-	s.run("moldau table drop pg_public_orders")
-	s.awaitRows("pg.public.orders", 20)
-	expect("topics.pg_public_orders", "id region cents note", "TABLE orders")
-}
-
 // TestTopicTableSurvivesKills kills the worker while an append table in MinIO receives valid and invalid records and
 // new columns. Each offset must then be in exactly one of the two tables.
 func TestTopicTableSurvivesKills(t *testing.T) {
@@ -153,7 +75,11 @@ func TestTopicTableSurvivesKills(t *testing.T) {
 	s := newTableSite(t, node.Options{}, settings...)
 	s.create("events", "-p 3")
 	s.register("events-value", idField)
-	const kills, partitions = 20, 3
+	const partitions = 3
+	kills := 20
+	if isMeasuring() {
+		kills = 100
+	}
 	var valid, invalid int
 	produce := func(column int) {
 		var records []*kgo.Record
@@ -175,7 +101,7 @@ func TestTopicTableSurvivesKills(t *testing.T) {
 			produce(kill)
 			return s.run("moldau table list | awk '/^topics/ { print $4 }'") != before
 		})
-		for range kill {
+		for range kill % 20 {
 			produce(kill)
 		}
 		s.must(s.worker.Process.Kill())

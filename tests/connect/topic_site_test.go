@@ -120,6 +120,20 @@ func (s *tableSite) produce(topic string, records ...string) {
 	}
 }
 
+// transact writes records like produce, in one transaction.
+func (s *tableSite) transact(topic string, end kgo.TransactionEndTry, records ...string) {
+	s.t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.brokers), kgo.TransactionalID(topic),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	s.must(err)
+	defer client.Close()
+	s.must(client.BeginTransaction())
+	within := *s
+	within.client = client
+	within.produce(topic, records...)
+	s.must(client.EndTransaction(s.t.Context(), end))
+}
+
 // pause returns when the task of a topic's table has stopped.
 func (s *tableSite) pause(topic string) {
 	s.t.Helper()
@@ -139,9 +153,24 @@ func (s *tableSite) deleteBefore(topic string, offset int64) {
 // metadata returns the names of a table's columns, and its properties.
 func (s *tableSite) metadata(namespace, name string) (columns string, properties map[string]string) {
 	s.t.Helper()
+	fields, properties := s.fields(namespace, name)
+	for _, f := range fields {
+		columns += f.Name + " "
+	}
+	return strings.TrimSpace(columns), properties
+}
+
+// tableColumn is a top-level field of a table.
+type tableColumn struct {
+	Name string
+	Type any
+}
+
+func (s *tableSite) fields(namespace, name string) (columns []tableColumn, properties map[string]string) {
+	s.t.Helper()
 	var table struct {
 		Metadata struct {
-			Schemas    []struct{ Fields []struct{ Name string } }
+			Schemas    []struct{ Fields []tableColumn }
 			Properties map[string]string
 		}
 	}
@@ -149,10 +178,7 @@ func (s *tableSite) metadata(namespace, name string) (columns string, properties
 	catalog := jsonapi.Endpoint{Name: "the catalog", URL: s.worker.URL, HTTP: http.DefaultClient}
 	s.must(catalog.Call(s.t.Context(), "GET", "/iceberg/v1/namespaces/"+namespace+"/tables/"+name, nil, &body))
 	s.must(json.Unmarshal(body, &table))
-	for _, f := range table.Metadata.Schemas[len(table.Metadata.Schemas)-1].Fields {
-		columns += f.Name + " "
-	}
-	return strings.TrimSpace(columns), table.Metadata.Properties
+	return table.Metadata.Schemas[len(table.Metadata.Schemas)-1].Fields, table.Metadata.Properties
 }
 
 func (s *tableSite) expectColumns(name, want string) {

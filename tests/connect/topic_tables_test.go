@@ -25,6 +25,13 @@ func TestTopicTables(t *testing.T) {
 		"retention": (*tableSite).loseToRetention, "recreation": (*tableSite).recreate,
 		"offsets": (*tableSite).ignoreOffsets, "connectors": (*tableSite).protectConnector,
 		"formats": (*tableSite).readOtherFormats, "tombstones": (*tableSite).missTombstone,
+		"compaction": (*tableSite).loseToCompaction, "names": (*tableSite).renameColumns,
+		"recursion": (*tableSite).keepRecursiveValues,
+		"keys":      (*tableSite).compareKeysByBytes, "partitioning": (*tableSite).rejectPartitioning,
+		"types": func(s *tableSite) {
+			s.changeTypes()
+			s.reloadTypes()
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -84,13 +91,12 @@ func (s *tableSite) missTombstone() {
 }
 
 func (s *tableSite) keepBytes() {
+	longest := strings.Repeat("n", 249)
+	s.create(longest, "")
+	s.produce(longest, "a=1")
+	s.awaitRows(longest, 1)
 	s.create("plain", "")
-	aborted, err := kgo.NewClient(kgo.SeedBrokers(s.brokers), kgo.TransactionalID("aborted"))
-	s.must(err)
-	defer aborted.Close()
-	s.must(aborted.BeginTransaction())
-	s.must(aborted.ProduceSync(s.t.Context(), &kgo.Record{Topic: "plain", Value: []byte("x")}).FirstErr())
-	s.must(aborted.EndTransaction(s.t.Context(), kgo.TryAbort))
+	s.transact("plain", kgo.TryAbort, "x=x")
 	s.produce("plain", `a={"id":1}`, "b=\x00\x00\x00\x00\x00\x00\x00\x07", "c")
 	s.awaitRows("plain", 3)
 	s.expectColumns("plain", "key value _kafka")
@@ -114,7 +120,7 @@ func (s *tableSite) upsert() {
 	s.expectColumns("users", "id _key _kafka")
 
 	s.produce("users", "a=no schema", "d="+envelope(5))
-	s.await("moldau table list", `topics.users: record 6 of users-0: .*an upsert table cannot skip a record`)
+	s.await("moldau table list", `topics.users: record 6 of users-0: .*An upsert table cannot skip a record`)
 	s.deleteBefore("users", 7)
 	s.await("moldau table list", `topics.users +users +\S+ +2 `, "of users-0 were deleted .* outdated rows")
 	s.run("moldau table drop users")
@@ -170,6 +176,8 @@ func (s *tableSite) ignoreOffsets() {
 }
 
 func (s *tableSite) protectConnector() {
+	s.run("moldau topic alter connect-configs -c moldau.table.enable=true")
+	s.await("moldau table list", "topics.connect-configs: the topic holds the state of Connect")
 	s.run(`cat >t.yaml <<END
 apiVersion: kafka.moldau.io/v1
 kind: KafkaTopic
@@ -210,8 +218,8 @@ func TestTableAheadOfItsTopic(t *testing.T) {
 		s.must(n.Stop())
 	}
 	s := start(data)
-	for _, topic := range []string{"ahead", "intact"} {
-		s.create(topic, "")
+	for _, topic := range []string{"ahead", "intact", "marked"} {
+		s.create(topic, map[string]string{"marked": "-c cleanup.policy=compact"}[topic])
 		s.produce(topic, "a=1")
 		s.awaitRows(topic, 1)
 	}
@@ -222,11 +230,15 @@ func TestTableAheadOfItsTopic(t *testing.T) {
 		s.produce("ahead", "lost=2")
 		s.awaitRows("ahead", rows)
 	}
+	s.produce("marked", "lost=2")
+	s.awaitRows("marked", 2)
 	stop(s)
 
 	s = start(older)
 	s.await("moldau table list", "topics.ahead: .*moldau table recover")
+	s.transact("marked", kgo.TryAbort, "b=2") // takes the offset of the table's last row
 	s.run("moldau table recover")
+	s.await("moldau table list", "topics.marked: .*the table is ahead of its topic")
 	s.await("moldau table list", "the table is ahead of its topic")
 	s.pause("ahead")
 	s.produce("ahead", "b=2", "c=3", "d=4")

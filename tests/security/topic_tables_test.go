@@ -44,6 +44,13 @@ func TestTopicTableNeedsNoGrant(t *testing.T) {
 		hasRow := regexp.MustCompile(`topics.salaries +salaries +RUNNING +1 .* 0 `).MatchString(out)
 		return wait.Expect(hasRow, "%s", out)
 	})
+	secret := write("secret.avsc", `{"type":"record","name":"S","fields":[{"name":"layoff","type":"int"}]}`)
+	l.succeeds("root", "schema register plans-value "+secret+" --registry "+registry)
+	foreign := &kgo.Record{Topic: "salaries", Value: []byte{0, 0, 0, 0, 2, 2}}
+	if err := l.client("root").ProduceSync(t.Context(), foreign).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	l.await("alice", "/tables", "topics.salaries lacks invalid records")
 	const path = "/iceberg/v1/namespaces/topics/tables/salaries"
 	l.await("alice", path, `"name":"cents"`)
 	l.await("bob", path, "404")
