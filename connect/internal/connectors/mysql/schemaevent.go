@@ -45,12 +45,17 @@ func (s *source) schemaEvent(from *origin, name ddl.Name, statement, kind string
 		changes = append(changes, change)
 	}
 	source := *from
+	statement = displayed(statement)
 	value := &sdk.Struct{Schema: c.value, Values: []any{&sdk.Struct{Schema: s.sourceSchema, Values: source[:]}, s.now[0], name.Database, nil, statement, changes}}
 	return sdk.Record{
 		Topic: debezium.Topic(s.Config),
 		Key:   sdk.Data{Schema: c.key, Value: &sdk.Struct{Schema: c.key, Values: []any{name.Database}}}, Value: sdk.Data{Schema: c.value, Value: value},
 	}
 }
+
+// displayed makes a part of a statement valid text. MariaDB prints the default of a binary column as raw bytes, which
+// no converter can write as a string.
+func displayed(text string) string { return strings.ToValidUTF8(text, "\ufffd") }
 
 // announceStep emits the event for a step of a statement in the binlog.
 func (s *source) announceStep(step *ddl.Step, statement string) {
@@ -129,7 +134,7 @@ func (c *changeSchemas) describeColumn(d *ddl.Column) *sdk.Struct {
 	if d.Labels != nil {
 		var values []any
 		for _, label := range d.Labels {
-			values = append(values, "'"+strings.ReplaceAll(label, "'", "''")+"'")
+			values = append(values, "'"+strings.ReplaceAll(displayed(label), "'", "''")+"'")
 		}
 		if out.Set("enumValues", values).Set("length", int32(1)); d.Type == "SET" {
 			out.Set("length", int32(2*len(values)-1))
@@ -138,7 +143,7 @@ func (c *changeSchemas) describeColumn(d *ddl.Column) *sdk.Struct {
 	switch value := d.Default; {
 	case value == nil:
 	case value.Kind == ddl.Text:
-		out.Set("defaultValueExpression", strings.ReplaceAll(value.Value, "'", "''"))
+		out.Set("defaultValueExpression", strings.ReplaceAll(displayed(value.Value), "'", "''"))
 	case value.Kind == ddl.Binary && d.Type == "BIT":
 		var n uint64
 		_, _ = fmt.Sscanf(value.Value, "%x", &n) // written by package ddl
