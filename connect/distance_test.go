@@ -23,7 +23,8 @@ import (
 // fill creates a topic in which each partition has the values "PARTITION OFFSET".
 func (r *rig) fill(topic string, partitions int32, each, keyBytes int) {
 	r.t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.ListenAddrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.ListenAddrs()...),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err := errors.Join(err, r.cluster.CreateTopic(topic, partitions, nil)); err != nil {
 		r.t.Fatal(err)
 	}
@@ -31,7 +32,8 @@ func (r *rig) fill(topic string, partitions int32, each, keyBytes int) {
 	var records []*kgo.Record
 	for p := range partitions {
 		for offset := range each {
-			records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: fmt.Append(nil, p, offset), Key: []byte(noise(keyBytes))})
+			records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: fmt.Append(nil, p, offset),
+				Key: []byte(noise(keyBytes))})
 		}
 	}
 	if err := client.ProduceSync(r.t.Context(), records...).FirstErr(); err != nil {
@@ -90,7 +92,8 @@ func TestPartitionsProceedConcurrently(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	r.fill("wide", partitions, each, 1000) // the first response has only one partition
-	r.put("connector.class=http-sink", "topics=wide", "http.api.url="+server.URL, "request.body.format=string", "max.retries=0",
+	r.put("connector.class=http-sink", "topics=wide", "http.api.url="+server.URL, "request.body.format=string",
+		"max.retries=0",
 		"key.converter=string", "consumer.override.max.poll.records=8")
 	eventually(t, fmt.Sprint(partitions*each), got.count)
 }
@@ -100,20 +103,21 @@ func TestRebalanceWithHeldRecords(t *testing.T) {
 	const each = 4000
 	got := &arrivals{t: t, next: map[int]int{}}
 	var isShared atomic.Bool
-	r := newRig(t, &sdk.Connector{Name: "paced", Kind: sdk.Sink, OpenSink: func(ctx context.Context, task *sdk.Task) (sdk.SinkTask, error) {
-		return faultySink{put: func(records []sdk.Record) error {
-			if task.ID == 1 {
-				isShared.Store(true)
-			}
-			if !isShared.Load() && !task.Sleep(ctx, 100*time.Millisecond) { // alone, the task would need minutes
-				return ctx.Err()
-			}
-			for _, record := range records {
-				got.add(record.Value.Value.(string))
-			}
-			return nil
-		}}, awaitFirstRecord(ctx, task, got)
-	}})
+	r := newRig(t, &sdk.Connector{Name: "paced", Kind: sdk.Sink,
+		OpenSink: func(ctx context.Context, task *sdk.Task) (sdk.SinkTask, error) {
+			return faultySink{put: func(records []sdk.Record) error {
+				if task.ID == 1 {
+					isShared.Store(true)
+				}
+				if !isShared.Load() && !task.Sleep(ctx, 100*time.Millisecond) { // alone, the task would need minutes
+					return ctx.Err()
+				}
+				for _, record := range records {
+					got.add(record.Value.Value.(string))
+				}
+				return nil
+			}}, awaitFirstRecord(ctx, task, got)
+		}})
 	r.fill("wide", 2, each, 0)
 	r.put("connector.class=paced", "topics=wide", "tasks.max=2", "consumer.override.max.poll.records=2")
 	eventually(t, fmt.Sprint(2*each), got.count)

@@ -237,10 +237,29 @@ func TestCopySkipsSupersededEvents(t *testing.T) {
 	from := newTable("c1 c1 c2")
 	mark := sdk.Data{Schema: sdk.Required(sdk.Boolean), Value: true}
 	from.records[1].Headers = []sdk.Header{{Name: "__moldau.superseded", Data: mark}}
+	plain, err := connect.Connectors().Find("sql-sink")
+	conntest.Check(t, err)
+	skipping := *plain
+	skipping.Name, skipping.Classes = "skipping-sink", nil
+	skipping.Copy = func(c *sdk.Config, topic string) sdk.Copy {
+		to := plain.Copy(c, topic)
+		to.AppliesSuperseded = false
+		return to
+	}
+	r := newCopyRig(t, from, &skipping)
+	r.capture(len(from.records), "")
+	r.sink("sink", "connector.class=skipping-sink")
+	r.awaitCopy("1=0 2=2 ")
+}
+
+func TestSQLSinkAppliesSupersededEvents(t *testing.T) {
+	from := newTable("c1 c1 c2")
+	mark := []sdk.Header{{Name: "__moldau.superseded", Data: sdk.Data{Schema: sdk.Required(sdk.Boolean), Value: true}}}
+	from.records[1].Headers, from.records[2].Headers = mark, mark
 	r := newCopyRig(t, from)
 	r.capture(len(from.records), "")
 	r.sink("sink", "")
-	r.awaitCopy("1=0 2=2 ")
+	r.awaitCopy("1=1 ")
 }
 
 func TestCopyThroughTruncates(t *testing.T) {

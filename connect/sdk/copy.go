@@ -73,4 +73,7 @@ type Copy struct {
 	IgnoresTombstones bool
 	// AppliesPartial means that the sink writes only the changed fields of a record with PartialHeader.
 	AppliesPartial bool
+	// AppliesSuperseded means that the sink receives the events that lack values of a row which is deleted later.
+	// Otherwise the worker skips them if the Mode is Mirrors.
+	AppliesSuperseded bool
 }

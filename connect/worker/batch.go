@@ -19,7 +19,8 @@ const (
 	batchGrowth = 8
 	// firstRecordTime is the time for each record that a sink is assumed to need before its first Put.
 	firstRecordTime = 300 * time.Millisecond
-	// A full batch that takes between these times is doubled beyond the usual limit, because round trips may dominate it.
+	// A full batch that takes between these times is doubled beyond the usual limit, because round trips may dominate
+	// it.
 	doubleTimeMin, doubleTimeMax = 50 * time.Millisecond, 500 * time.Millisecond
 )
 

@@ -41,7 +41,7 @@ func (f *fetchSize) adapt(began, ended clock.Mono, backlog, batch, lanes int) bo
 	case f.bytes == 0 || f.backlog == 0:
 	case took > fetchTimeMax:
 		f.bytes = max(f.bytes/2, f.least)
-	case took < fetchTimeMax/2 && (ended.Sub(began) >= distantTime || f.backlog < 2*batch && took >= distantTime):
+	case took < fetchTimeMax/2 && (ended.Sub(began) >= distantTime || (f.backlog < 2*batch && took >= distantTime)):
 		f.bytes = min(f.bytes*2, max(fetchBytesMax/int32(max(lanes, 1)), fetchBytesMin))
 	}
 	f.backlog, f.returned = backlog, ended

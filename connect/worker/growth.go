@@ -20,8 +20,9 @@ const (
 
 // growth widens the window of a source while the source waits for distant brokers.
 //
-// A wide window no longer keeps a batch within the topic's max.message.bytes, so the client does. The client applies that
-// limit before compression, and would reject large records that the topic accepts. They go through a second client.
+// A wide window no longer keeps a batch within the topic's max.message.bytes, so the client does. The client applies
+// that limit before compression, and would reject large records that the topic accepts. They go through a second
+// client.
 type growth struct {
 	run        *run
 	opts       []kgo.Opt

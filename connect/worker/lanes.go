@@ -39,7 +39,8 @@ func (l lane) split(n int) (lanes []lane) {
 			break
 		}
 		records, _ := slices.BinarySearch(l.origins, end)
-		lanes = append(lanes, lane{raw: l.raw[:end], records: l.records[:records:records], origins: l.origins[:records]})
+		lanes = append(lanes,
+			lane{raw: l.raw[:end], records: l.records[:records:records], origins: l.origins[:records]})
 		l = lane{raw: l.raw[end:], records: l.records[records:], origins: l.origins[records:]}
 		for i := range l.origins {
 			l.origins[i] -= end
@@ -90,7 +91,8 @@ func (s *sinkRun) countWritten(ctx context.Context, records []sdk.Record, err er
 	if err == nil {
 		return len(records)
 	}
-	if _, partly := errors.AsType[partialError](err); !partly && !sdk.IsRetriable(err) && ctx.Err() == nil && s.holds.err() == nil {
+	if _, partly := errors.AsType[partialError](err); !partly && !sdk.IsRetriable(err) && ctx.Err() == nil &&
+		s.holds.err() == nil {
 		s.putErr = err
 	}
 	if written := sdk.Written(err); written >= 0 && written <= len(records) {

@@ -20,8 +20,8 @@ const (
 	topUpBytesMax = 32 << 20
 )
 
-// poll fetches records if none are left, or if the sink has lanes for more partitions. No rebalance can proceed while the
-// task holds records, so it gives them back if a rebalance waits.
+// poll fetches records if none are left, or if the sink has lanes for more partitions. No rebalance can proceed while
+// the task holds records, so it gives them back if a rebalance waits.
 func (s *sinkRun) poll(ctx context.Context) error {
 	if !s.polled.empty() && s.lease.isBlocked() {
 		s.polled.giveBack(s.client)
@@ -39,7 +39,8 @@ func (s *sinkRun) poll(ctx context.Context) error {
 		hasPolled = true
 	}
 	lanes := min(s.lanes, int(s.partitions.Load()))
-	for more := !hasPolled || s.polled.behind; more && !s.polled.empty() && len(s.polled.partitions) < lanes && s.mayCarry(); {
+	more := !hasPolled || s.polled.behind
+	for more && !s.polled.empty() && len(s.polled.partitions) < lanes && s.mayCarry() {
 		wait := time.Duration(0)
 		if s.polled.behind {
 			wait = topUpTime

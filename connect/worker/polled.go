@@ -16,7 +16,8 @@ type polled struct {
 	behind     bool // the last poll has probably left records in the logs
 }
 
-// queue holds the responses for one partition. Each has records. They stay apart, because checkPosition must see the start of each.
+// queue holds the responses for one partition. Each has records. They stay apart, because checkPosition must see the
+// start of each.
 type queue []kgo.FetchTopicPartition
 
 func (q queue) partition() sdk.TopicPartition { return partitionOf(q[0].Records[0]) }

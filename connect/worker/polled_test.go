@@ -22,10 +22,12 @@ func polledOf(lengths ...int) (f polled) {
 	for partition, n := range lengths {
 		var records []*kgo.Record
 		for offset := range n {
-			records = append(records, &kgo.Record{Topic: "t", Partition: int32(partition), Offset: int64(offset), Value: fmt.Append(nil, offset)})
+			records = append(records, &kgo.Record{Topic: "t", Partition: int32(partition), Offset: int64(offset),
+				Value: fmt.Append(nil, offset)})
 		}
 		for response := range slices.Chunk(records, 12) {
-			f.add(kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: "t", Partitions: []kgo.FetchPartition{{Records: response}}}}}})
+			f.add(kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: "t",
+				Partitions: []kgo.FetchPartition{{Records: response}}}}}})
 		}
 	}
 	return f
@@ -47,13 +49,15 @@ func TestBatchesAndLanes(t *testing.T) {
 			}
 			for i, raw := range whole.raw {
 				if random.IntN(4) > 0 {
-					whole.records, whole.origins = append(whole.records, sdk.Record{Origin: raw}), append(whole.origins, i)
+					whole.records, whole.origins = append(whole.records, sdk.Record{Origin: raw}),
+						append(whole.origins, i)
 				}
 			}
 			lanes, owners, records := whole.split(lanesMax), map[int32]int{}, 0
 			for i, l := range lanes {
 				for _, raw := range l.raw {
-					if owner, ok := owners[raw.Partition]; ok && owner != i || int(raw.Offset) != next[raw.Partition] {
+					if owner, ok := owners[raw.Partition]; (ok && owner != i) ||
+						int(raw.Offset) != next[raw.Partition] {
 						t.Fatalf("seed %d: lane %d has offset %d of partition %d", seed, i, raw.Offset, raw.Partition)
 					}
 					owners[raw.Partition] = i
@@ -120,11 +124,13 @@ func (s funcSink) Put(_ context.Context, records []sdk.Record) error { s.put(rec
 // The next batch is decoded while the sink writes, and no record is decoded twice.
 func TestDecodingOverlapsWriting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		plan, wrong := NewPlan(Connectors{{Name: "s", Kind: sdk.Sink}}, nil, map[string]string{"name": "a", "connector.class": "s", "topics": "t"})
+		plan, wrong := NewPlan(Connectors{{Name: "s", Kind: sdk.Sink}}, nil,
+			map[string]string{"name": "a", "connector.class": "s", "topics": "t"})
 		if len(wrong) > 0 {
 			t.Fatal(wrong)
 		}
-		task, err := (&run{Worker: New(Config{}, Edges{Clock: sysclock.New(), Moved: func(TaskID, int) {}}), log: slog.New(slog.DiscardHandler)}).newTask(plan)
+		task, err := (&run{Worker: New(Config{}, Edges{Clock: sysclock.New(), Moved: func(TaskID, int) {}}),
+			log: slog.New(slog.DiscardHandler)}).newTask(plan)
 		if err != nil {
 			t.Fatal(err)
 		}

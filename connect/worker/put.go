@@ -97,7 +97,7 @@ func (s *sinkRun) convert(ctx context.Context, all []*kgo.Record) (out []sdk.Rec
 		if marker.ID != 0 && raw.Partition != 0 { // the record of partition 0 stands for all
 			continue
 		}
-		if isSuperseded(raw) && s.copyOf(raw.Topic).Mode == sdk.Mirrors {
+		if isSuperseded(raw) && s.copyOf(raw.Topic).Mode == sdk.Mirrors && !s.copyOf(raw.Topic).AppliesSuperseded {
 			continue
 		}
 		stage, keep := "HEADER_CONVERTER", true

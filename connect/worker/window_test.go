@@ -47,7 +47,8 @@ func TestWindowGrowth(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var w window
-			g := newGrowth(&run{Worker: New(Config{}, Edges{Clock: sysclock.New(), Memory: budget.WithLimit(c.memory)})}, nil)
+			g := newGrowth(&run{Worker: New(Config{},
+				Edges{Clock: sysclock.New(), Memory: budget.WithLimit(c.memory)})}, nil)
 			for range 10 {
 				done := g.waiting(&w)
 				time.Sleep(c.wait)

@@ -2,6 +2,7 @@
 package concurrent
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/debug"
 	"sync"
@@ -13,9 +14,10 @@ import (
 // Worst returns the first error that is not retriable, or else the first error, or nil.
 func Worst(errs []error) (worst error) {
 	for _, err := range errs {
-		if err != nil && (worst == nil || sdk.IsRetriable(worst) && !sdk.IsRetriable(err)) {
-			worst = err
+		if err != nil && !sdk.IsRetriable(err) {
+			return err
 		}
+		worst = cmp.Or(worst, err)
 	}
 	return worst
 }

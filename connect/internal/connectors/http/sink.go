@@ -27,7 +27,9 @@ func Sink() *sdk.Connector {
 			{Name: "request.method", Default: "POST", OneOf: []string{"POST", "PUT", "PATCH", "DELETE"}, Doc: "The HTTP request method."},
 			{Name: "request.body.format", Default: "json", OneOf: []string{"json", "string"}, Doc: "Whether a string value is encoded as JSON or sent unchanged. Without batches, string also sends bytes unchanged."},
 			{Name: "batch.max.size", Also: []string{"batching.max.size"}, Type: sdk.Number, Default: "1", Min: 1, Max: 1_000_000, Doc: "The maximum number of records per request. Batches are sent as a JSON array."},
-			{Name: inFlightKey, Type: sdk.Number, Default: "16", Min: 1, Max: 1000, Doc: "The maximum number of concurrent requests per task. The records of a partition are sent one request at a time."},
+			{Name: inFlightKey, Type: sdk.Number, Default: "16", Min: 1, Max: 1000,
+				Doc: "The maximum number of concurrent requests per task. The records of a partition are sent one " +
+					"request at a time."},
 			{Name: "headers", Also: []string{"http.headers.additional"}, Doc: "Additional HTTP headers, in the form Name:value|Name:value."},
 			{Name: "header.separator", Default: "|", Doc: "The separator between the entries of the headers property."},
 			{Name: "http.headers.content.type", Doc: "The value of the Content-Type header. The default depends on request.body.format."},

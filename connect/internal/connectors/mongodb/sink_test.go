@@ -153,8 +153,10 @@ func mixedChanges(d *database) {
 	}
 
 	d.run(`{create: "loose", collation: {locale: "en", strength: 2}}`)
-	for collection, records := range map[string][]sdk.Record{"loose": keyed(`{_id: "a"}|{}`, `{_id: "A"}|`), "numbers": keyed(`{_id: 1.0}|{}`, `{_id: 1}|`)} {
-		if err := d.sink(strategy, "delete.on.null.values=true", "collection="+collection).TryPut(records); err != nil || len(d.all(collection)) > 0 {
+	for collection, records := range map[string][]sdk.Record{"loose": keyed(`{_id: "a"}|{}`, `{_id: "A"}|`),
+		"numbers": keyed(`{_id: 1.0}|{}`, `{_id: 1}|`)} {
+		if err := d.sink(strategy, "delete.on.null.values=true",
+			"collection="+collection).TryPut(records); err != nil || len(d.all(collection)) > 0 {
 			d.Errorf("%s: a delete has passed the upsert of its document: %v", collection, err)
 		}
 	}

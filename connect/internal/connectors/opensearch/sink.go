@@ -41,14 +41,17 @@ func Sink() *sdk.Connector {
 			{Name: "write.method", Also: []string{"index.write.method"}, Default: "insert", OneOf: []string{"insert", "upsert"}, Group: "Documents", Doc: "How to write documents. With upsert, fields are merged into the existing document."},
 			{Name: "batch.size", Type: sdk.Number, Default: "2000", Min: 1, Max: 1_000_000, Group: "Requests", Doc: "The maximum number of documents per request."},
 			{Name: "bulk.size.bytes", Type: sdk.Number, Default: "5242880", Min: 1, Max: 1 << 30, Group: "Requests", Doc: "The maximum size of a request that contains more than one document, in bytes."},
-			{Name: inFlightKey, Type: sdk.Number, Default: "5", Min: 1, Max: 1000, Group: "Requests", Doc: "The maximum number of concurrent requests per task. The records of a partition are sent one request at a time."},
+			{Name: inFlightKey, Type: sdk.Number, Default: "5", Min: 1, Max: 1000, Group: "Requests",
+				Doc: "The maximum number of concurrent requests per task. The records of a partition are sent one " +
+					"request at a time."},
 			{Name: "max.retries", Type: sdk.Number, Default: "5", Group: "Requests", Doc: "The maximum number of times to retry a request after a retriable error."},
 			{Name: "retry.backoff.ms", Type: sdk.Number, Default: "100", Min: 1, Max: 600_000, Group: "Requests", Doc: "The time to wait before the first retry, in milliseconds. It doubles with each retry."},
 			{Name: "read.timeout.ms", Type: sdk.Number, Default: "30000", Min: 1, Max: 3_600_000, Group: "Requests", Doc: "The maximum time to wait for a response, in milliseconds."},
 		},
-		NoEffect: []string{"schema.ignore", "topic.schema.ignore", "type.name", "max.buffered.records", "linger.ms", "flush.timeout.ms", "connection.timeout.ms", "flush.synchronously", "connection.compression"},
-		Always:   map[string]string{"compact.map.entries": "true", "drop.invalid.message": "false", "data.stream.enabled": "false", "data.stream.type": "none", "topic.key.ignore": "", "elastic.security.protocol": "PLAINTEXT"},
-		Check:    check, Copy: copyOf,
+		NoEffect: []string{"schema.ignore", "topic.schema.ignore", "type.name", "max.buffered.records", "linger.ms",
+			"flush.timeout.ms", "connection.timeout.ms", "flush.synchronously", "connection.compression"},
+		Always: map[string]string{"compact.map.entries": "true", "drop.invalid.message": "false", "data.stream.enabled": "false", "data.stream.type": "none", "topic.key.ignore": "", "elastic.security.protocol": "PLAINTEXT"},
+		Check:  check, Copy: copyOf,
 		OpenSink: func(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) { return newSink(t), nil },
 	}
 }
@@ -133,7 +136,8 @@ func (s *sink) setLastIndex(from sdk.TopicPartition, index string) {
 // server.
 func (s *sink) request(ctx context.Context, method, path string, body []byte) (response []byte, status int, err error) {
 	server := s.server.Load()
-	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(s.servers[server%int64(len(s.servers))], "/")+path, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, method,
+		strings.TrimSuffix(s.servers[server%int64(len(s.servers))], "/")+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, 0, err
 	}

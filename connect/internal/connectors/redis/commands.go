@@ -196,7 +196,8 @@ func (s *sink) positionOf(stream string, from sdk.TopicPartition, sameSlot bool)
 func (s *sink) appendEntries(from sdk.TopicPartition, preceding command, entries []keyed) keyed {
 	stream := entries[0].key
 	positions, field := s.positionOf(stream, from, s.client.server.cluster || s.crossSlot[stream])
-	c := command{"EVAL", streamScript, "2", stream, positions, field, fmt.Sprint(s.Config.Number("redis.stream.maxlen")), ""}
+	c := command{"EVAL", streamScript, "2", stream, positions, field,
+		fmt.Sprint(s.Config.Number("redis.stream.maxlen")), ""}
 	if preceding != nil {
 		c[len(c)-1] = preceding[0] + " " + preceding[2]
 	}

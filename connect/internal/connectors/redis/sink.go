@@ -25,7 +25,8 @@ type sink struct {
 	// crossSlot holds the streams whose hash of positions the server has rejected, because it is a cluster
 	// behind a proxy. Other streams keep the name under which their positions are stored.
 	crossSlot map[string]bool
-	repeating bool // the stream had received records of the last script, so a second script in the pipeline would not run
+	// The stream had received records of the last script, so a second script in the pipeline would not run.
+	repeating bool
 	reported  bool // the task has logged that it skips records
 }
 
@@ -151,7 +152,8 @@ func (s *sink) writeStream(ctx context.Context, records []sdk.Record, entries []
 		s.streams[from], done = stream, end
 		if skipped > 0 && !s.reported {
 			s.reported = true
-			s.Logger.Warn("skipping records that the stream has already received; to load them again, use another connector name", "stream", stream, "topic", from.Topic, "partition", from.Partition)
+			s.Logger.Warn("skipping records that the stream has already received; to load them again, use another "+
+				"connector name", "stream", stream, "topic", from.Topic, "partition", from.Partition)
 		}
 	}
 	return done, nil

@@ -57,7 +57,8 @@ func (o *object) mayReplace(other string) error {
 	return nil
 }
 
-// claim keeps another partition from completing an object with the same name at the same time. checkOrigin would miss that.
+// claim keeps another partition from completing an object with the same name at the same time. checkOrigin would miss
+// that.
 func (o *object) claim() (release func(), err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -23,7 +23,8 @@ const receiptFormat = "objects %q %d %q %d"
 // Verify implements sdk.Verifier. A receipt names a partition's last object and an earlier object. Lifecycle
 // rules and loaders delete the earlier object first, whereas an older copy of the bucket has only that object.
 func (s *sink) Verify(ctx context.Context, receipts []sdk.Receipt) error {
-	err := concurrent.Worst(concurrent.Each(len(receipts), requestsMax, func(i int) error { return s.verify(ctx, &receipts[i]) }))
+	err := concurrent.Worst(concurrent.Each(len(receipts), requestsMax,
+		func(i int) error { return s.verify(ctx, &receipts[i]) }))
 	if err == nil {
 		clear(s.completed)
 	}

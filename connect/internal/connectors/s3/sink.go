@@ -23,7 +23,8 @@ const (
 	nameBytesMax = 1024
 	// partsMax is S3's limit for the number of parts of an upload.
 	partsMax = 10_000
-	// requestsMax is the number of partitions that a task writes at a time, and of the objects that a partition completes at a time.
+	// requestsMax is the number of partitions that a task writes at a time, and of the objects that a partition
+	// completes at a time.
 	requestsMax = 16
 )
 
@@ -93,7 +94,8 @@ func (s *sink) partitionOf(r *sdk.Record) *partitionState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.partitions[r.From] == nil {
-		s.partitions[r.From] = &partitionState{from: r.From, next: r.Offset, safe: r.Offset, objects: map[string]*object{}}
+		s.partitions[r.From] = &partitionState{from: r.From, next: r.Offset, safe: r.Offset,
+			objects: map[string]*object{}}
 	}
 	return s.partitions[r.From]
 }
@@ -254,7 +256,8 @@ func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) 
 			due = append(due, p)
 		}
 	}
-	if err := concurrent.Worst(concurrent.Each(len(due), requestsMax, func(i int) error { return s.end(ctx, due[i]) })); err != nil {
+	if err := concurrent.Worst(concurrent.Each(len(due), requestsMax,
+		func(i int) error { return s.end(ctx, due[i]) })); err != nil {
 		return nil, err
 	}
 	for at, p := range s.partitions { //det:ok the entries are independent

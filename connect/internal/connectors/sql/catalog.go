@@ -117,7 +117,8 @@ func eachRow(ctx context.Context, db *sql.DB, query string, args, into []any, f 
 }
 
 // postgresIndependent checks a table and its partitions. Foreign keys in either direction are triggers.
-const postgresIndependent = `WITH RECURSIVE tree(id) AS (SELECT to_regclass($1)::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id)
+const postgresIndependent = `WITH RECURSIVE tree(id) AS (
+	SELECT to_regclass($1)::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id)
 SELECT bool_and(relkind IN ('r', 'p') AND NOT (relhastriggers OR relhasrules OR relrowsecurity)
 	AND (SELECT count(*) FROM pg_index WHERE indrelid = id AND (indisunique OR indisexclusion)) = 1) IS TRUE
 FROM tree JOIN pg_class r ON r.oid = id`
@@ -128,7 +129,9 @@ const postgresColumns = `WITH RECURSIVE c(number, type, modifier, list) AS (
 	UNION ALL
 	SELECT number, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE WHEN typtype = 'd' AND modifier < 0 THEN typtypmod ELSE modifier END, list OR typtype <> 'd'
 	FROM c JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typcategory = 'A')
-SELECT attname, typname, CASE typname WHEN 'money' THEN scale(0::money::numeric) ELSE modifier END, list, attgenerated <> '', attidentity = 'a', typname = 'citext' OR collisdeterministic IS FALSE, (` + postgresIndependent + `)
+SELECT attname, typname, CASE typname WHEN 'money' THEN scale(0::money::numeric) ELSE modifier END,
+	list, attgenerated <> '', attidentity = 'a',
+	typname = 'citext' OR collisdeterministic IS FALSE, (` + postgresIndependent + `)
 FROM c JOIN pg_type t ON t.oid = type JOIN pg_attribute ON attrelid = to_regclass($1) AND attnum = number LEFT JOIN pg_collation o ON o.oid = attcollation
 WHERE typtype <> 'd' AND typcategory <> 'A' ORDER BY number`
 
@@ -139,7 +142,8 @@ func (t *target) readPostgres(ctx context.Context, db *sql.DB, table string) err
 	var row field
 	var modifier int32
 	var identity bool
-	return eachRow(ctx, db, postgresColumns, []any{table}, []any{&row.name, &row.typeName, &modifier, &row.list, &row.generated, &identity, &row.loose, &t.independent}, func() {
+	into := []any{&row.name, &row.typeName, &modifier, &row.list, &row.generated, &identity, &row.loose, &t.independent}
+	return eachRow(ctx, db, postgresColumns, []any{table}, into, func() {
 		const header = 4 // the modifiers of variable-length types include the size of a header
 		f := row
 		f.kind, f.padded = kindOf(f.typeName), f.typeName == "bpchar" || f.typeName == "bit"

@@ -78,7 +78,8 @@ func TestFlatNames(t *testing.T) {
 	s := &sink{Task: &sdk.Task{Config: config}, dialect: sqlite(), options: optionsOf(config)}
 	for topic, want := range map[string]string{"shop.public.orders": "shop_public_orders", "public.orders": "public.orders", "orders": "orders"} {
 		var r row
-		if _, err := s.fill(&r, &sdk.Record{Topic: topic, Value: sdk.Data{Value: map[string]any{"id": int64(1)}}}); err != nil || r.table != want {
+		if _, err := s.fill(&r, &sdk.Record{Topic: topic,
+			Value: sdk.Data{Value: map[string]any{"id": int64(1)}}}); err != nil || r.table != want {
 			t.Errorf("%s is written to %v, %v", topic, r.layout, err)
 		}
 	}

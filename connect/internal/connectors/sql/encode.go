@@ -57,7 +57,9 @@ func isVerbatim(f *field, s *sdk.Schema, value any) bool {
 	case int64:
 		return f.kind == integerKind
 	case string:
-		return f.kind == textKind && !f.padded && (f.length == 0 || len(v) <= f.length) && (s == nil || s.Name != debeziumZoned)
+		fits := f.length == 0 || len(v) <= f.length
+		isTime := s != nil && s.Name == debeziumZoned
+		return f.kind == textKind && !f.padded && fits && !isTime
 	}
 	return false
 }
@@ -226,7 +228,7 @@ func (e encoder) bytes(f *field, s *sdk.Schema, b []byte) (any, error) {
 		return digits, nil
 	case f.kind == bytesKind && f.padded && len(b) < f.length:
 		return b, e.inexact(f, fmt.Sprint(len(b), " bytes"))
-	case f.kind == bytesKind || e.name == "sqlite" || e.name == "mysql" && (f.kind == bitsKind || f.kind == geometryKind):
+	case f.kind == bytesKind || e.name == "sqlite", e.name == "mysql" && (f.kind == bitsKind || f.kind == geometryKind):
 		return b, nil
 	case e.name == "mysql" && f.kind != textKind: // the type JSON rejects a binary literal
 		return string(b), nil

@@ -28,11 +28,13 @@ func isDuplicate(err error) bool {
 // errConflict is the finding of verifyKeys that an upsert has replaced another row.
 var errConflict = errors.New("the row conflicts with another row in a unique index")
 
-// isConflict reports whether a row violates a unique index or a foreign key. Unlike other errors, that depends on the other rows.
+// isConflict reports whether a row violates a unique index or a foreign key. Unlike other errors, that depends on the
+// other rows.
 func isConflict(err error) bool {
 	text := err.Error() // as formatted by classify
 	endsWith := func(code string) bool { return strings.HasSuffix(text, code) }
-	return isDuplicate(err) || strings.HasPrefix(text, errConflict.Error()) || slices.ContainsFunc([]string{"(23503)", "(1451)", "(1452)"}, endsWith)
+	return isDuplicate(err) || strings.HasPrefix(text, errConflict.Error()) ||
+		slices.ContainsFunc([]string{"(23503)", "(1451)", "(1452)"}, endsWith)
 }
 
 func isRowError(err error) bool {

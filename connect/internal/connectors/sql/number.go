@@ -134,7 +134,7 @@ func (e encoder) float(f *field, value any) (out any, err error) {
 			err = e.inexact(f, d)
 		}
 	}
-	if e.numbered || e.name == "mysql" && float == 0 { // MySQL reads the literal -0 as an integer
+	if e.numbered || (e.name == "mysql" && float == 0) { // MySQL reads the literal -0 as an integer
 		return strconv.FormatFloat(float, 'g', -1, size), err
 	}
 	return float, err

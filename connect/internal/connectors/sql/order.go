@@ -50,7 +50,7 @@ func link(rows []*row, reduce bool) []*row {
 	for _, r := range slices.Backward(rows) {
 		key := keyOf(r)
 		later := next[key]
-		if later != nil && reduce && (later.deletes || !r.deletes && later.layout == r.layout && later.unavailable == 0) {
+		if reduce && later != nil && later.replaces(r) {
 			continue
 		}
 		if later != nil {
@@ -60,6 +60,11 @@ func link(rows []*row, reduce bool) []*row {
 	}
 	slices.Reverse(kept)
 	return kept
+}
+
+// replaces reports whether r leaves nothing of an earlier row with the same key.
+func (r *row) replaces(earlier *row) bool {
+	return r.deletes || (!earlier.deletes && r.layout == earlier.layout && r.isWhole())
 }
 
 // keyOf returns a comparable value for the key of a row.
@@ -87,7 +92,7 @@ func mayHaveAlias(r *row) bool {
 				id, err := uuid.Parse(v)
 				return err != nil || id.String() != v
 			}
-			return c.loose || c.list || c.typeName != "text" && c.typeName != "varchar"
+			return c.loose || c.list || (c.typeName != "text" && c.typeName != "varchar")
 		}
 		return true
 	})

@@ -30,11 +30,13 @@ func (l *changeLog) add(topic string, id any, value map[string]any) {
 // putWithin writes records in one Put, and fails if that takes more than tripsMax round trips.
 func (d *database) putWithin(t *testing.T, records []sdk.Record, tripsMax int, more ...string) *sdktest.Bench {
 	t.Helper()
-	keys := d.with(append([]string{"insert.mode", "upsert", "pk.mode", "record_key", "delete.enabled", "true"}, more...)...)
+	keys := d.with(append([]string{"insert.mode", "upsert", "pk.mode", "record_key", "delete.enabled", "true"},
+		more...)...)
 	trips := func() int { return 0 }
 	if d.server != nil {
 		proxy := sdktest.NewProxy(t, d.server.Port)
-		keys["connection.url"] = strings.Replace(keys["connection.url"], fmt.Sprint(":", d.server.Port), fmt.Sprint(":", proxy.Port), 1)
+		keys["connection.url"] = strings.Replace(keys["connection.url"], fmt.Sprint(":", d.server.Port),
+			fmt.Sprint(":", proxy.Port), 1)
 		trips = proxy.RoundTrips
 	}
 	b := sdktest.New(t, sqlconnect.Sink(), keys)
@@ -125,7 +127,8 @@ func TestDependentRows(t *testing.T) {
 			log.add("staff", id+1, nil)
 		}
 		b := db.putWithin(t, log, 150)
-		got := db.rows(t, "SELECT COUNT(*) FROM seats WHERE seat = id + 1 - 2 * (id % 3) UNION ALL SELECT COUNT(*) FROM staff WHERE boss = id - id % 3")
+		got := db.rows(t, "SELECT COUNT(*) FROM seats WHERE seat = id + 1 - 2 * (id % 3) UNION ALL SELECT COUNT(*) "+
+			"FROM staff WHERE boss = id - id % 3")
 		if got != "200|\n200|" || len(b.Rejected) > 0 {
 			t.Errorf("got %s, rejected %v", got, b.Rejected)
 		}
@@ -149,15 +152,39 @@ func TestRepeatedChanges(t *testing.T) {
 	})
 }
 
+// TestSupersededEvents checks that an event with lost values releases its foreign key, but inserts no row and is
+// never rejected.
+func TestSupersededEvents(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.do(t, "CREATE TABLE parts (id BIGINT PRIMARY KEY, whole BIGINT, body TEXT NOT NULL, "+
+			"FOREIGN KEY (whole) REFERENCES parts (id))")
+		db.do(t, "INSERT INTO parts VALUES (1, NULL, 'a'), (2, 1, 'b')")
+		var log changeLog
+		log.add("parts", int64(2), map[string]any{"whole": int64(2), "body": unavailable})
+		log.add("parts", int64(3), map[string]any{"whole": int64(2), "body": unavailable})
+		log.add("parts", int64(2), map[string]any{"whole": int64(9), "body": unavailable})
+		for i := range log {
+			log[i].Headers = []sdk.Header{{Name: "__moldau.superseded"}}
+		}
+		log.add("parts", int64(1), nil)
+		b := db.putWithin(t, log, 150)
+		if got := db.rows(t, "SELECT id, body FROM parts"); got != "2|b|" || len(b.Rejected) > 0 {
+			t.Errorf("got %s, rejected %v", got, b.Rejected)
+		}
+	})
+}
+
 // TestTriggerOrder checks that a trigger sees every change, in the order of the records.
 func TestTriggerOrder(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.do(t, "CREATE TABLE watched (id BIGINT PRIMARY KEY, n BIGINT)")
-		db.do(t, "CREATE TABLE audit (at "+map[string]string{"postgresql": "SERIAL", "mariadb": "SERIAL", "sqlite": "INTEGER"}[db.name]+" PRIMARY KEY, n BIGINT)")
+		db.do(t, "CREATE TABLE audit (at "+map[string]string{"postgresql": "SERIAL", "mariadb": "SERIAL",
+			"sqlite": "INTEGER"}[db.name]+" PRIMARY KEY, n BIGINT)")
 		for event, value := range map[string]string{"INSERT": "NEW.n", "UPDATE": "NEW.n", "DELETE": "-OLD.n"} {
 			body := "BEGIN INSERT INTO audit (n) VALUES (" + value + "); END"
 			if db.name == "postgresql" {
-				db.do(t, "CREATE FUNCTION on_"+event+"() RETURNS trigger LANGUAGE plpgsql AS $$"+strings.Replace(body, "END", "RETURN NULL; END", 1)+"$$")
+				db.do(t, "CREATE FUNCTION on_"+event+"() RETURNS trigger LANGUAGE plpgsql AS $$"+strings.Replace(body,
+					"END", "RETURN NULL; END", 1)+"$$")
 				body = "EXECUTE FUNCTION on_" + event + "()"
 			}
 			db.do(t, "CREATE TRIGGER on_"+event+" AFTER "+event+" ON watched FOR EACH ROW "+body)
@@ -170,7 +197,8 @@ func TestTriggerOrder(t *testing.T) {
 			log.add("watched", id, nil)
 		}
 		db.putWithin(t, log, 150)
-		if got := strings.ReplaceAll(db.rows(t, "SELECT n FROM audit ORDER BY at"), "\n", ""); got != "1|2|3|4|5|-5|-3|-2|" {
+		if got := strings.ReplaceAll(db.rows(t, "SELECT n FROM audit ORDER BY at"), "\n",
+			""); got != "1|2|3|4|5|-5|-3|-2|" {
 			t.Errorf("the trigger saw %s", got)
 		}
 	})
@@ -206,7 +234,8 @@ func TestRejectionInPipeline(t *testing.T) {
 			}
 		}
 		b := db.putWithin(t, log, 400)
-		if len(b.Rejected) != 2 || !strings.HasPrefix(b.Rejected[0].Error(), "record 701:") || !strings.HasPrefix(b.Rejected[1].Error(), "record 1999:") {
+		if len(b.Rejected) != 2 || !strings.HasPrefix(b.Rejected[0].Error(), "record 701:") ||
+			!strings.HasPrefix(b.Rejected[1].Error(), "record 1999:") {
 			t.Errorf("rejected %v", b.Rejected)
 		}
 		if got := db.rows(t, "SELECT COUNT(*), COUNT(body) FROM checked"); got != "1199|1199|" {

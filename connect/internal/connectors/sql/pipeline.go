@@ -253,7 +253,8 @@ func (p *parameters) set(args []any) error {
 	for _, arg := range args {
 		size += argumentBytes(arg) + cellBytes
 	}
-	p.buffer, p.values, p.formats = slices.Grow(p.buffer[:0], size), slices.Grow(p.values[:0], len(args)), slices.Grow(p.formats[:0], len(args))
+	p.buffer, p.values, p.formats = slices.Grow(p.buffer[:0], size), slices.Grow(p.values[:0], len(args)),
+		slices.Grow(p.formats[:0], len(args))
 	for _, arg := range args {
 		start, format := len(p.buffer), int16(pgtype.TextFormatCode)
 		switch v := arg.(type) {

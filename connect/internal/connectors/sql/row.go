@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/connect/internal/connectors/internal/tabular"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/protocol/capture"
 )
 
 // layout is the table and the columns that several rows have in common.
@@ -38,8 +39,11 @@ type row struct {
 	skipped  string // the reason why the record changes nothing
 	deletes  bool   // without keys, the row deletes all rows
 	inferred bool   // the record has no schema
-	schemas  []*sdk.Schema
-	values   []any
+	// superseded means that some values are lost, and a delete follows. The other values still update an existing
+	// row, because a foreign key or a unique index may depend on them until then.
+	superseded bool
+	schemas    []*sdk.Schema
+	values     []any
 
 	// bind resets the remaining fields.
 	cells       []cell // key columns first; generated columns are omitted
@@ -90,9 +94,12 @@ type cell struct {
 	unavailable bool
 }
 
+// isWhole reports whether the row has all of its values.
+func (r *row) isWhole() bool { return r.unavailable == 0 && !r.superseded }
+
 // fits reports whether r and o can be written by the same statement.
 func (r *row) fits(o *row) bool {
-	return r.layout == o.layout && r.deletes == o.deletes && r.unavailable+o.unavailable == 0
+	return r.layout == o.layout && r.deletes == o.deletes && r.isWhole() && o.isWhole()
 }
 
 // kafkaColumns lists the default key columns for pk.mode=kafka.
@@ -124,6 +131,8 @@ func isEvent(v *sdk.Struct) bool {
 	})
 }
 
+func isSupersededMark(h sdk.Header) bool { return h.Name == capture.SupersededHeader }
+
 // fill converts a record to a row. It reports whether there is anything to write.
 func (s *sink) fill(out *row, r *sdk.Record) (writes bool, err error) {
 	_, inferred := r.Value.Value.(map[string]any)
@@ -140,6 +149,7 @@ func (s *sink) fill(out *row, r *sdk.Record) (writes bool, err error) {
 		value, _ = value.Get("after").(*sdk.Struct)
 	}
 	out.deletes = value == nil || truncates
+	out.superseded = s.deletes && s.mode != "insert" && slices.ContainsFunc(r.Headers, isSupersededMark)
 	previous := s.deleted[r.From]
 	if delete(s.deleted, r.From); source != nil && out.deletes {
 		s.deleted[r.From] = sdk.Plain(r.Key.Value)

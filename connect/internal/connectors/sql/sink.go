@@ -90,6 +90,7 @@ func copyOf(c *sdk.Config, topic string) sdk.Copy {
 	return sdk.Copy{
 		Mode: sdk.CopyModeOf(c.Lower("insert.mode") != "insert", c.Bool("delete.enabled")),
 		Name: name, NameOf: nameOf, Server: c.Text("connection.url"), Truncates: true, IgnoresTombstones: bySource,
+		AppliesSuperseded: true,
 	}
 }
 
@@ -111,8 +112,9 @@ func optionsOf(c *sdk.Config) options {
 	return options{
 		mode: c.Lower("insert.mode"), keyMode: c.Lower("pk.mode"), placeholder: c.Text(unavailableKey),
 		keyFields: c.List("pk.fields"), included: c.List("fields.whitelist"), excluded: c.List("field.exclude.list"),
-		statementRowsMax: int(c.Number("batch.size")), deletes: c.Bool("delete.enabled"), replacesNull: c.Bool("replace.null.with.default"),
-		bySource: strings.Contains(c.Text(formatKey), sourcePrefix), exactKeys: c.Lower(collisionsKey) == "reject",
+		statementRowsMax: int(c.Number("batch.size")), deletes: c.Bool("delete.enabled"),
+		replacesNull: c.Bool("replace.null.with.default"),
+		bySource:     strings.Contains(c.Text(formatKey), sourcePrefix), exactKeys: c.Lower(collisionsKey) == "reject",
 	}
 }
 
@@ -205,7 +207,8 @@ func (s *sink) write(ctx context.Context, rows []*row) (written int, err error) 
 	for n, whole := len(rows), true; written < len(rows); whole = false {
 		part := rows[written:min(written+n, len(rows))]
 		err := s.transact(ctx, part, allChanges)
-		if err != nil && whole && s.mode == "upsert" && len(part) > 1 && isConflict(err) {
+		mayReduce := whole && s.mode == "upsert" && len(part) > 1
+		if err != nil && mayReduce && isConflict(err) {
 			err = s.transact(ctx, part, lastChanges)
 		}
 		switch {
@@ -241,6 +244,9 @@ func (s *sink) reject(ctx context.Context, r *row, err error) error {
 	}
 	if !isRowError(err) {
 		return err
+	}
+	if r.superseded { // the delete that follows makes the table right
+		return nil
 	}
 	return s.Reject(ctx, *r.record, s.withWidening(r, err))
 }

@@ -98,9 +98,10 @@ const collisionsKey = "key.collisions"
 func (s *sink) batchSize(rows []*row) int {
 	first := rows[0]
 	switch {
-	case first.deletes && (!first.target.independent || len(first.keys) != 1): // DELETE does not define the order of its rows
+	// DELETE does not define the order of its rows.
+	case first.deletes && (!first.target.independent || len(first.keys) != 1):
 		return 1
-	case !first.deletes && (s.mode == "update" || first.unavailable > 0):
+	case !first.deletes && (s.mode == "update" || !first.isWhole()):
 		return 1
 	}
 	size := 0
@@ -108,8 +109,10 @@ func (s *sink) batchSize(rows []*row) int {
 		size += r.size
 		// PostgreSQL lets a statement affect a row only once, and a repeated key could deceive verifyKeys.
 		repeats := r.previous != nil && r.previous.opener == first
-		full := n == s.statementRowsMax || (n+1)*len(first.cells) > s.parameters || size > min(statementBytes, s.packet/2)
-		if n > 0 && (full || repeats || !first.fits(r)) || r.deletes && mayHaveAlias(r) {
+		full := n == s.statementRowsMax || (n+1)*len(first.cells) > s.parameters ||
+			size > min(statementBytes, s.packet/2)
+		ends := n > 0 && (full || repeats || !first.fits(r))
+		if ends || (r.deletes && mayHaveAlias(r)) {
 			return max(n, 1)
 		}
 		r.opener = first
@@ -124,7 +127,7 @@ func (s *sink) plan(rows []*row, extent extent) (steps []step) {
 		switch {
 		case r.deletes:
 			steps = append(steps, s.delete(rows[:n]))
-		case s.mode == "update":
+		case s.mode == "update" || r.superseded:
 			steps = append(steps, s.update(r))
 		case s.mode == "insert":
 			steps = append(steps, s.insert(rows[:n]))
@@ -280,7 +283,7 @@ func (s *sink) update(r *row) step {
 		b.WriteString(" WHERE ")
 		b.match(keys, s.exactKeys)
 	}
-	if s.mode != "update" {
+	if s.mode != "update" || r.superseded {
 		return b.step(nil)
 	}
 	return b.step(func(matched int64) error {

@@ -42,7 +42,8 @@ type Case struct {
 	// NaN reports whether decimal columns may hold NaN.
 	NaN bool
 
-	// constrained means that the copies have a foreign key and a second unique index, which only the order of the changes satisfies.
+	// constrained means that the copies have a foreign key and a second unique index, which only the order of the
+	// changes satisfies.
 	constrained bool
 	// streaming means that the snapshot is complete. A snapshot has no order, so until then no row has a parent.
 	streaming bool
@@ -212,7 +213,8 @@ func (c *Case) definitions(t *Table, constraints bool) (columns, keys string) {
 		text := c.Engine.Quote(column.Name) + " " + column.Type
 		if column.required && constraints {
 			text += " NOT NULL"
-		} else if constraints && column.Name != parentColumn && c.Random.IntN(3) == 0 && !column.kind.large { // a default must not replace NULL
+			// A default must not replace NULL.
+		} else if constraints && column.Name != parentColumn && c.Random.IntN(3) == 0 && !column.kind.large {
 			text += " DEFAULT " + c.Engine.constant(c.literal(column))
 		}
 		if all = append(all, text); i < t.Keys {
@@ -246,7 +248,7 @@ func (c *Case) value(t *Table, i, row int) string {
 		return time.Date(2020, 1, 1, 0, 0, c.ticks, 0, time.UTC).Format("'2006-01-02 15:04:05'")
 	case column.Name == parentColumn && c.streaming && len(t.live) > 0:
 		return fmt.Sprint(pick(c.Random, t.live))
-	case column.Name == parentColumn || !column.required && c.Random.IntN(5) == 0:
+	case column.Name == parentColumn || (!column.required && c.Random.IntN(5) == 0):
 		return "NULL"
 	default:
 		return c.literal(column)

@@ -105,7 +105,8 @@ func configureSQL(ctx context.Context, c *Case) (map[string]string, error) {
 		if (prepared || c.constrained) && !t.alternateKey {
 			columns, keys := c.definitions(t, false)
 			if c.constrained {
-				columns += fmt.Sprintf(", UNIQUE (%[1]s), FOREIGN KEY (%[2]s) REFERENCES %[3]s (%[1]s)", RowColumn, parentColumn, t.Copy)
+				columns += fmt.Sprintf(", UNIQUE (%[1]s), FOREIGN KEY (%[2]s) REFERENCES %[3]s (%[1]s)", RowColumn,
+					parentColumn, t.Copy)
 			}
 			text := fmt.Sprintf("CREATE TABLE %s (%s, PRIMARY KEY (%s))", t.Copy, columns, keys)
 			c.note("-- in the destination: " + text)

@@ -138,7 +138,8 @@ func (t *task) isPlain(ctx context.Context, namespace string) bool {
 		return plain
 	}
 	database, collection := client.SplitNamespace(namespace)
-	found, err := t.conn.Query(ctx, database, bson.D("listCollections", 1, "filter", bson.D("name", collection), "cursor", bson.D()))
+	found, err := t.conn.Query(ctx, database,
+		bson.D("listCollections", 1, "filter", bson.D("name", collection), "cursor", bson.D()))
 	if err == nil {
 		defer found.Close()
 	}

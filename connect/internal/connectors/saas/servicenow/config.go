@@ -68,7 +68,8 @@ func Sink() *sdk.Connector {
 		Classes: []string{"io.confluent.connect.servicenow.ServiceNowSinkConnector"}, OpenSink: openSink, Copy: copyOf,
 		Config: []sdk.Key{
 			{Name: inFlightKey, Type: sdk.Number, Default: "4", Min: 1, Max: 64, Group: "Sink",
-				Doc: "The maximum number of concurrent requests per task. The records of a partition are sent one at a time."},
+				Doc: "The maximum number of concurrent requests per task. The records of a partition are sent one at " +
+					"a time."},
 			{Name: ignoreKey, Type: sdk.List, Group: "Sink", Doc: "The fields to omit."},
 			{Name: roundingKey, Type: sdk.Bool, Default: "false", Group: "Sink",
 				Doc: "Whether to drop the fraction of a second instead of rejecting the record."},
