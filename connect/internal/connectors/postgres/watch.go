@@ -67,8 +67,14 @@ func (s *source) surveyIfChanged(ctx context.Context) (*layout, error) {
 	}
 	w.afterSurvey = min(max(surveyFactor*s.Now().Sub(began), watchIntervalMin), watchIntervalMax)
 	w.next = s.Now().Add(w.afterSurvey)
-	w.settled = same
+	w.settled = same && slices.EqualFunc(l.tables, s.layout.tables, sameListing)
 	return l, nil
+}
+
+// sameListing compares the tables of two surveys. A survey can see a table or a publication's entry that is younger
+// than the stamp, and whose removal restores the stamp.
+func sameListing(a, b *table) bool {
+	return a.OID == b.OID && a.Listing == b.Listing && a.InsertsOnly == b.InsertsOnly
 }
 
 // applyLayout updates the publications after a survey, and reacts to the DDL that the WAL does not report.
