@@ -58,7 +58,8 @@ func NewDetector(topic string, worker map[string]string, o Options) (d *Detector
 	lossless, _ := sdk.NewConfig([]sdk.Key{uint64Key}, map[string]string{uint64Key.Name: "decimal"}) // valid
 	for _, part := range []*readers{&d.key, &d.value} {
 		part.registered = map[schema.Type]format{}
-		formats := []format{newAvroFormat(lossless), &openJSONFormat{format: newJSONSchemaFormat(lossless)}, newProtobufFormat(lossless)}
+		open := &openJSONFormat{format: newJSONSchemaFormat(lossless)}
+		formats := []format{newAvroFormat(lossless), open, newProtobufFormat(lossless)}
 		for _, f := range formats {
 			part.registered[f.kind()] = f
 		}

@@ -51,7 +51,8 @@ func openPartOf(p *jsonPart, depth int) *openPart {
 		return textPart()
 	}
 	p = p.withoutNull()
-	isPlain := p.Ref == "" && p.AllOf == nil && p.AnyOf == nil && p.OneOf == nil && p.Kind == ""
+	isCombined := p.AllOf != nil || p.AnyOf != nil || p.OneOf != nil
+	isPlain := !isCombined && p.Ref == "" && p.Kind == ""
 	o := &openPart{schema: &sdk.Schema{Name: p.Title, Optional: true}}
 	switch {
 	case isPlain && p.Type == "array":

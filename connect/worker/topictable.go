@@ -84,7 +84,8 @@ func (s *sinkRun) describeForTable(ctx context.Context, name string) (topic tabl
 		return topic, s.access().explainDenied(kerr.TopicAuthorizationFailed, acl.DescribeConfigs, name)
 	}
 	topic = tabletask.Topic{
-		Cluster: s.ClusterID, ID: detail.ID, IsCompacted: strings.Contains(rules.policy, "compact"), Decoder: s.detector,
+		Cluster: s.ClusterID, ID: detail.ID, IsCompacted: strings.Contains(rules.policy, "compact"),
+		Decoder: s.detector,
 	}
 	for p := range int32(len(detail.Partitions)) {
 		partition := tabletask.Partition{Start: o.begins[name][p].Offset, End: o.ends[name][p].Offset, Committed: -1}

@@ -140,7 +140,8 @@ func TestCapturedTableAndViewAsTables(t *testing.T) {
 	s.postgres(`ALTER TABLE orders ADD a timestamptz, ADD b timestamp, ADD c date;
 		INSERT INTO orders VALUES (21, 'r', 1, NULL, 'infinity', '-infinity', 'infinity')`)
 	s.awaitRows("pg.public.orders", 21)
-	got := s.duckDB(s.python, "SELECT year(a AT TIME ZONE 'UTC'), year(b), c::text FROM m."+ordersTable+" WHERE id = 21")
+	const query = "SELECT year(a AT TIME ZONE 'UTC'), year(b), c::text FROM m." + ordersTable + " WHERE id = 21"
+	got := s.duckDB(s.python, query)
 	if got != "[(9999, 1, '9999-12-31')]" {
 		t.Errorf("the infinities are %s", got)
 	}
@@ -209,7 +210,8 @@ func TestMeasureTablesOfCapturedData(t *testing.T) {
 		if kill%5 == 0 {
 			column := fmt.Sprint("c", kill)
 			columns += " " + column
-			s.postgres(fmt.Sprintf("ALTER TABLE orders ADD %s int; UPDATE orders SET %[1]s = id WHERE id %% 9 = 0", column))
+			s.postgres("ALTER TABLE orders ADD " + column + " int")
+			s.postgres("UPDATE orders SET " + column + " = id WHERE id % 9 = 0")
 		}
 		for _, c := range []*commitCounter{orders, totals} {
 			for c.commits < kill*commitsEach {

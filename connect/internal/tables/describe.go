@@ -52,8 +52,8 @@ func (c *Catalog) describeTables(r *http.Request) (any, error) {
 	return c.cluster.withTasks(ctx, out)
 }
 
-// withTasks adds the tasks of the caller's topics to their tables. It also lists a table that does not exist yet, because
-// its task may have failed.
+// withTasks adds the tasks of the caller's topics to their tables. It also lists a table that does not exist yet,
+// because its task may have failed.
 func (c Cluster) withTasks(ctx context.Context, out []connectclient.Table) ([]connectclient.Table, error) {
 	topics, err := c.readableTopics(ctx, c.Tasks.Topics())
 	if err != nil {

@@ -41,7 +41,8 @@ type Topic struct {
 	ID          [16]byte
 	Partitions  []Partition
 	IsCompacted bool
-	// RecordAt returns the record with an offset, or nil if it was removed. A marker or an aborted record has no content.
+	// RecordAt returns the record with an offset, or nil if it was removed.
+	// A marker or an aborted record has no content.
 	RecordAt func(ctx context.Context, partition int32, offset int64) (*kgo.Record, error)
 	// NewestValue returns the value with the latest timestamp at the ends of the partitions, or nil.
 	NewestValue func(ctx context.Context) ([]byte, error)

@@ -35,7 +35,8 @@ func TestTasksShareTheMemoryBudget(t *testing.T) {
 }
 
 func TestFileHoldsALargeValueOnce(t *testing.T) {
-	l, err := newLayout(schema{Fields: []*field{{ID: 1, Name: "s", Required: true, Type: &dataType{kind: kindString}}}}, spec{})
+	text := &field{ID: 1, Name: "s", Required: true, Type: &dataType{kind: kindString}}
+	l, err := newLayout(schema{Fields: []*field{text}}, spec{})
 	must(t, err)
 	w := newFileWriter(l, "uncompressed")
 	must(t, w.add(cell{value: make([]byte, 100_000)}.append(nil)))

@@ -150,7 +150,8 @@ func (c *change) complete(r *rules, key sdk.Data, names []string) error {
 
 // checkDistinct fails if records with different keys could replace each other's rows.
 func (c *change) checkDistinct(r *rules, key sdk.Data, names []string) error {
-	remedy := "load a new snapshot into a new table, or set iceberg.tables.default-id-columns to columns that are unique"
+	remedy := "load a new snapshot into a new table, " +
+		"or set iceberg.tables.default-id-columns to columns that are unique"
 	unmask := "remove its mask, or set iceberg.tables.default-id-columns if its values are unique"
 	if r.ofTopic {
 		remedy, unmask = newKeyRemedy, "remove its mask, and "+newKeyRemedy

@@ -16,8 +16,8 @@ const (
 	expireCountMin, expireCountMax = 10, 100
 	// snapshotsWarn is the number of snapshots at which the sink suggests their expiry.
 	snapshotsWarn = 5000
-	// topicSnapshotsMax limits the history of a topic's table, because each commit writes all snapshots again. It covers
-	// a day of commits at the default interval, with their compactions.
+	// topicSnapshotsMax limits the history of a topic's table, because each commit writes all snapshots again.
+	// It covers a day of commits at the default interval, with their compactions.
 	topicSnapshotsMax = 1600
 )
 

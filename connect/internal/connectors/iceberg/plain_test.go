@@ -11,7 +11,8 @@ import (
 
 func TestShortcutAgreesWithConversion(t *testing.T) {
 	values := []any{
-		int32(-7), int64(math.MinInt64), 0.1, math.Inf(1), math.Copysign(0, -1), "", "č\x00", "\xff", []byte{}, []byte{1},
+		int32(-7), int64(math.MinInt64), 0.1, math.Inf(1), math.Copysign(0, -1), "", "č\x00", "\xff",
+		[]byte{}, []byte{1},
 		time.UnixMicro(-1), time.Unix(0, 1), timeLimits[0], timeLimits[1], timeLimits[1].Add(time.Microsecond),
 	}
 	var shortcuts int

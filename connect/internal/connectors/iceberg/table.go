@@ -169,7 +169,8 @@ func (t *table) create(ctx context.Context, r *sdk.Record, identifiers []string)
 	if err != nil && t.isOfTopic {
 		return fmt.Errorf("cannot create the table: %w: change the topic's %s", err, topictable.PartitionProperty)
 	} else if err != nil {
-		err = fmt.Errorf("%w; convert the field with a transform such as TimestampConverter, or create the table yourself", err)
+		err = fmt.Errorf("%w; convert the field with a transform such as TimestampConverter, "+
+			"or create the table yourself", err)
 	} else {
 		err = t.try(s, p, r)
 	}

@@ -118,7 +118,8 @@ func (s *topicSink) sinkConfig(upserts bool) *sdk.Config {
 	maps.Copy(values, s.external)
 	adapt("", values)
 	c, _ := sdk.NewConfig(slices.Concat(catalogKeys(), cloudKeys(), tableKeys()), values) // the values are valid
-	c.Host.Identity = true                                                                // the worker's operator has chosen the catalog
+	// The worker's operator has chosen the catalog.
+	c.Host.Identity = true
 	return c
 }
 

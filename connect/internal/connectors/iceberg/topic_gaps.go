@@ -36,7 +36,8 @@ func (s *topicSink) newGaps(topic tabletask.Topic) gaps {
 	}
 	if t := s.rows; t.loaded != nil {
 		g.firstEnds = nil
-		_ = json.Unmarshal([]byte(t.loaded.Metadata.Properties[tables.FirstEndsProperty]), &g.firstEnds) // absent for upserts
+		stored := t.loaded.Metadata.Properties[tables.FirstEndsProperty]
+		_ = json.Unmarshal([]byte(stored), &g.firstEnds) // absent for upserts
 	}
 	return g
 }

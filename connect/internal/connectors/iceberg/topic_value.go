@@ -54,8 +54,8 @@ func (t *dataType) convertForTopic(d sdk.Data) ([]byte, error) {
 
 // admits reports whether a column may receive the values of a type, if it can hold them exactly.
 func (t *dataType) admits(from *dataType) bool {
-	return from.kind == t.kind || t.kind == kindString || (from.isNumber() && t.isNumber()) ||
-		(from.kind == kindDate && t.hasDate())
+	isRelated := (from.isNumber() && t.isNumber()) || (from.kind == kindDate && t.hasDate())
+	return from.kind == t.kind || t.kind == kindString || isRelated
 }
 
 func (t *dataType) isNumber() bool {
@@ -71,8 +71,8 @@ func (t *dataType) misfit(cause error) error {
 // timeLimits holds the first and the last time that all readers can represent. They stand for the infinities.
 var timeLimits = [2]time.Time{{}, time.Date(9999, time.December, 31, 23, 59, 59, 999_999_000, time.UTC)}
 
-// signOfInfinity recognizes the infinite dates and timestamps of a captured PostgreSQL table. It returns 0 for any other
-// value.
+// signOfInfinity recognizes the infinite dates and timestamps of a captured PostgreSQL table. It returns 0 for any
+// other value.
 func signOfInfinity(value any) int {
 	const positiveNumber, negativeNumber, yearsMin = 9223372036825200000, -9223372036832400000, 1_000_000
 	at, isTime := value.(time.Time)
@@ -87,8 +87,8 @@ func signOfInfinity(value any) int {
 	return 0
 }
 
-// isMarkerSchema reports whether a schema is a struct without fields, such as google.protobuf.Empty. Parquet has no such
-// type, so its column is true where the struct is present.
+// isMarkerSchema reports whether a schema is a struct without fields, such as google.protobuf.Empty. Parquet has no
+// such type, so its column is true where the struct is present.
 func isMarkerSchema(s *sdk.Schema) bool {
 	return s != nil && s.Type == sdk.Object && len(s.Fields) == 0
 }

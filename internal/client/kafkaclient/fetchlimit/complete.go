@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CompleteBatches returns the first and the last offset of each fetched batch that has a record for each of its offsets.
+// CompleteBatches returns the first and the last offset of each fetched batch that has a record for each offset.
 // That includes transaction markers and aborted batches. It omits the messages of v0 and v1, which state no count.
 func CompleteBatches(data []byte) iter.Seq2[int64, int64] {
 	return func(yield func(first, last int64) bool) {
