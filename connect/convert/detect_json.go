@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/serde"
@@ -46,17 +47,58 @@ func (p *jsonPart) withoutNull() *jsonPart {
 	return p
 }
 
-func openPartOf(p *jsonPart, depth int) *openPart {
-	if p == nil || depth > schemaDepthMax {
+// openPartsMax limits the parts of a schema, because references can multiply them.
+const openPartsMax = 10_000
+
+// openBuilder derives the parts of one schema.
+type openBuilder struct {
+	Definitions map[string]*jsonPart `json:"definitions"`
+	Defs        map[string]*jsonPart `json:"$defs"`
+
+	path  []string // the references that lead to the current part
+	parts int
+}
+
+// definition returns the part that a reference names in the schema's own definitions, or nil.
+func (b *openBuilder) definition(ref string) *jsonPart {
+	if name, ok := strings.CutPrefix(ref, "#/definitions/"); ok {
+		return b.Definitions[name]
+	}
+	return b.Defs[strings.TrimPrefix(ref, "#/$defs/")]
+}
+
+// withImpliedType returns a part with the type that its properties or its enum imply.
+func (p *jsonPart) withImpliedType() *jsonPart {
+	typed := *p
+	isOther := func(value any) bool {
+		_, isText := value.(string)
+		return !isText && value != nil
+	}
+	switch {
+	case p.Type != nil:
+	case len(p.Properties) > 0:
+		typed.Type = "object"
+	case len(p.Enum) > 0 && !slices.ContainsFunc(p.Enum, isOther):
+		typed.Type = "string"
+	}
+	return &typed
+}
+
+func (b *openBuilder) partOf(p *jsonPart, depth int) *openPart {
+	if b.parts++; p == nil || depth > schemaDepthMax || b.parts > openPartsMax {
 		return textPart()
 	}
-	p = p.withoutNull()
-	isCombined := p.AllOf != nil || p.AnyOf != nil || p.OneOf != nil
-	isPlain := !isCombined && p.Ref == "" && p.Kind == ""
+	p = p.withoutNull().withImpliedType()
+	if p.Ref != "" && !slices.Contains(b.path, p.Ref) {
+		b.path = append(b.path, p.Ref)
+		defer func() { b.path = b.path[:len(b.path)-1] }()
+		return b.partOf(b.definition(p.Ref), depth+1)
+	}
+	isPlain := p.Ref == "" && p.Kind == ""
 	o := &openPart{schema: &sdk.Schema{Name: p.Title, Optional: true}}
 	switch {
 	case isPlain && p.Type == "array":
-		o.inner = []*openPart{openPartOf(p.Items, depth+1)}
+		o.inner = []*openPart{b.partOf(p.Items, depth+1)}
 		o.schema.Type, o.schema.Elem = sdk.Array, o.inner[0].schema
 	case isPlain && p.Type == "object" && len(p.Properties) == 0:
 		return textPart()
@@ -65,7 +107,7 @@ func openPartOf(p *jsonPart, depth int) *openPart {
 		names := slices.DeleteFunc(sdk.SortedKeys(p.Properties), func(name string) bool { return name == "" })
 		slices.SortStableFunc(names, func(a, b string) int { return p.Properties[a].index() - p.Properties[b].index() })
 		for _, name := range names {
-			inner := openPartOf(p.Properties[name], depth+1)
+			inner := b.partOf(p.Properties[name], depth+1)
 			o.inner = append(o.inner, inner)
 			o.schema.Fields = append(o.schema.Fields, sdk.Field{Name: name, Schema: inner.schema})
 		}
@@ -82,11 +124,13 @@ func (j *openJSONFormat) read(codec *serde.Codec, payload []byte) (sdk.Data, err
 	root := j.known[codec]
 	if root == nil {
 		var part *jsonPart
-		_ = json.Unmarshal([]byte(codec.Schema().String()), &part) // a part of another form has no type
+		var b openBuilder
+		text := []byte(codec.Schema().String())
+		_, _ = json.Unmarshal(text, &part), json.Unmarshal(text, &b) // a part of another form has no type
 		if j.known == nil || len(j.known) >= schemasMax {
 			j.known = map[*serde.Codec]*openPart{}
 		}
-		root = openPartOf(part, 0)
+		root = b.partOf(part, 0)
 		j.known[codec] = root
 	}
 	if !root.hasText {

@@ -125,6 +125,10 @@ func TestDetectorReadsAllThatAJSONSchemaAllows(t *testing.T) {
 		{`"a":{"type":["null","string"]},"b":{"anyOf":[{"type":"number"},{"type":"null"}]}`, `{"a":"x","b":1.5}`,
 			`{"a":"x","b":1.5}`},
 		{fmt.Sprintf(list, "{}"), `{"l":[{"a":[1]},null]}`, `{"l":[{"a":"[1]"},null]}`},
+		{`"e":{"enum":["a"]},"o":{"properties":{"a":{"type":"integer"}},"anyOf":[{"required":["a"]}]}`,
+			`{"e":"a","o":{"a":1}}`, `{"e":"a","o":{"a":1}}`},
+		{`"r":{"$ref":"#/$defs/R"}},"$defs":{"R":{"type":"object","properties":{"r":{"$ref":"#/$defs/R"}}}`,
+			`{"r":{"r":{}}}`, `{"r":{"r":"{}"}}`},
 		{id, `{"id":"x"}`, ""}, {id, `[]`, ""}, {`"m":{}`, `{"m":}`, ""},
 	} {
 		text := `{"type":"object","properties":{` + c.properties + `}}`

@@ -117,6 +117,7 @@ type jsonPart struct {
 	Kind       string               `json:"connect.type"`
 	Index      *int                 `json:"connect.index"`
 	Parameters map[string]string    `json:"connect.parameters"`
+	Enum       []any                `json:"enum"`
 }
 
 // schema returns the equivalent Connect schema, or nil if there is none.

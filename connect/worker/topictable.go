@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -97,33 +96,10 @@ func (s *sinkRun) describeForTable(ctx context.Context, name string) (topic tabl
 	topic.RecordAt = func(ctx context.Context, partition int32, offset int64) (*kgo.Record, error) {
 		return s.recordAt(ctx, detail, partition, offset)
 	}
-	topic.NewestValue = func(ctx context.Context) ([]byte, error) {
-		return s.newestValue(ctx, detail, topic.Partitions)
+	topic.Recent = func(ctx context.Context) ([]*kgo.Record, error) {
+		return s.sampleRecent(ctx, detail, topic.Partitions)
 	}
 	return topic, nil
-}
-
-// tailOffsets is the number of offsets in which newestValue expects a value among markers and tombstones.
-const tailOffsets = 16
-
-// newestValue implements tabletask.Topic.NewestValue.
-func (s *sinkRun) newestValue(
-	ctx context.Context, t kadm.TopicDetail, partitions []tabletask.Partition,
-) (value []byte, err error) {
-	var newest time.Time
-	for i, p := range partitions {
-		from := max(p.Start, p.End-tailOffsets)
-		_, err = scan(ctx, s.probing, t, int32(i), from, p.End, s.parse, func(r *kgo.Record) bool {
-			if r.Value != nil && !r.Timestamp.Before(newest) {
-				newest, value = r.Timestamp, append(value[:0], r.Value...)
-			}
-			return r.Offset >= p.End-1
-		})
-		if err != nil {
-			return nil, s.access().explainDenied(err, acl.Read, t.Topic)
-		}
-	}
-	return value, nil
 }
 
 // recordAt implements tabletask.Topic.RecordAt. The task's restart repeats it with the current leader.

@@ -14,7 +14,7 @@ import (
 )
 
 // produceAvro registers a record with fields, given as NAME:TYPE, and writes a value with it.
-func (s *tableSite) produceAvro(topic, fields, value string) {
+func (s *tableSite) produceAvro(topic, fields, value string, flags ...string) {
 	s.t.Helper()
 	var definitions []string
 	for field := range strings.FieldsSeq(fields) {
@@ -24,9 +24,9 @@ func (s *tableSite) produceAvro(topic, fields, value string) {
 		}
 		definitions = append(definitions, fmt.Sprintf(`{"name":%q,"type":%s}`, name, kind))
 	}
-	s.run("moldau schema compat " + topic + "-value none")
+	s.run("moldau schema delete " + topic + "-value || true") // makes an earlier schema the latest one again
 	s.register(topic+"-value", strings.Join(definitions, ","))
-	s.run(fmt.Sprintf(`echo '%s' | moldau produce %s --schema`, value, topic))
+	s.run(fmt.Sprintf(`echo '%s' | moldau produce %s --schema %s`, value, topic, strings.Join(flags, " ")))
 }
 
 func (s *tableSite) renameColumns() {
@@ -64,6 +64,32 @@ func (s *tableSite) keepRecursiveValues() {
 	s.produceAvro("tree", `v:int next:["null","R"]`, `{"v":1,"next":{"R":{"v":2,"next":null}}}`)
 	s.awaitRows("tree", 1)
 	s.expectColumns("tree", "value _key _kafka")
+}
+
+// reloadConflicts has fields without a common type, and a producer that still uses the first schema.
+func (s *tableSite) reloadConflicts() {
+	const empty = `{"type":"record","name":"E","fields":[%s]}`
+	const stamp = `{"type":"long","logicalType":"timestamp-millis"}`
+	first := func(key string) {
+		s.produceAvro("mixed", "u:int t:long e:"+fmt.Sprintf(empty, ""), key+`|{"u":1,"t":1,"e":{}}`, "-k '|'")
+	}
+	s.create("mixed", "-c cleanup.policy=compact")
+	first("a")
+	s.awaitRows("mixed", 1)
+	s.produceAvro("mixed", `u:["int","string"] t:`+stamp+" e:"+fmt.Sprintf(empty, idField),
+		`b|{"u":{"string":"x"},"t":"2020-01-01T00:00:00Z","e":{"id":1}}`, "-k '|'")
+	for i := range 2 {
+		first(fmt.Sprint("c", i))
+	}
+	s.await("moldau table list", "topics.mixed: .*with a type for both")
+	s.run("moldau table drop mixed")
+	s.awaitRows("mixed", 4)
+	columns, _ := s.fields("topics", "mixed")
+	if !strings.HasPrefix(fmt.Sprint(columns), "[{u string} {t string} {e map[") {
+		s.t.Errorf("the columns are %v", columns)
+	}
+	s.produceAvro("mixed", `next:["null","R"]`, `d|{"next":null}`, "-k '|'")
+	s.await("moldau table list", "topics.mixed: .*its schema is recursive")
 }
 
 // compareKeysByBytes has a key whose name resembles that of a captured table's key.
@@ -129,7 +155,7 @@ func TestChangedColumnsInDuckDB(t *testing.T) {
 	expect("SELECT id, ID_2, ID_2_2, _kafka_2 FROM m.topics.names", "[(1, 2, None, 3), (None, 6, 5, None)]")
 	s.changeTypes()
 	expect("SELECT b, s FROM m.topics.types", "[(b'abcd', 'abcd'), (b'efgh', 'efgh')]")
-	expect("SELECT error FROM m.errors.types", "'moldau table drop' loads the topic again with the new type")
+	expect("SELECT error FROM m.errors.types", "which loads the topic again with a type for both")
 	s.reloadTypes()
 	expect("SELECT n, c, d::text FROM m.topics.types",
 		"[(1.0, '7', '1.2500'), (None, None, None), (1.5, 'x', '1.2345'), (1.0, '007', '1.0000')]")

@@ -44,11 +44,14 @@ func TestTopicTablesInExternalCatalog(t *testing.T) {
 	expect("topics.events", "1")
 	s.await("moldau table list", `topics.users +users +RUNNING +- +- +- +0 +in `+url, "lacks invalid records")
 	java.Run(t, "compact topics.users")
+	java.Run(t, "commit topics.users")
 	s.must(s.worker.Process.Kill())
 	s.worker = node.StartService(t, "connect", s.brokers, s.settings...)
 	s.produce("users", "a="+envelope(3), "b", "c="+envelope(4))
 	expect("topics.users", "3", "4")
 
+	java.Run(t, "rollback topics.users")
+	s.await("moldau table list", "topics.users: .*the table was rolled back")
 	s.await("moldau table drop users", "read or drop them there")
 	call(http.MethodDelete, "users", nil)
 	expect("topics.users", "3", "4")
@@ -59,6 +62,11 @@ func TestTopicTablesInExternalCatalog(t *testing.T) {
 	s.produce("events", "a="+envelope(5))
 	s.await("moldau table list", "holds an earlier topic, or that of another cluster: rename or drop topics.events")
 	expect("topics.events", "1")
+
+	remote := newTableSite(t, node.Options{}, settings[0], "moldau.tables.warehouse=")
+	remote.create("local", "")
+	remote.produce("local", "a=1")
+	remote.await("moldau table list", "local file system: set moldau.tables.warehouse")
 
 	other := newTableSite(t, node.Options{}, settings...)
 	other.create("users", "-c cleanup.policy=compact")

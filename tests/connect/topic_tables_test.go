@@ -28,6 +28,7 @@ func TestTopicTables(t *testing.T) {
 		"compaction": (*tableSite).loseToCompaction, "names": (*tableSite).renameColumns,
 		"recursion": (*tableSite).keepRecursiveValues,
 		"keys":      (*tableSite).compareKeysByBytes, "partitioning": (*tableSite).rejectPartitioning,
+		"conflicts": (*tableSite).reloadConflicts,
 		"types": func(s *tableSite) {
 			s.changeTypes()
 			s.reloadTypes()

@@ -44,9 +44,9 @@ type Topic struct {
 	// RecordAt returns the record with an offset, or nil if it was removed.
 	// A marker or an aborted record has no content.
 	RecordAt func(ctx context.Context, partition int32, offset int64) (*kgo.Record, error)
-	// NewestValue returns the value with the latest timestamp at the ends of the partitions, or nil.
-	NewestValue func(ctx context.Context) ([]byte, error)
-	Decoder     Decoder
+	// Recent returns a key and a value for each schema near the ends of the partitions.
+	Recent  func(ctx context.Context) ([]*kgo.Record, error)
+	Decoder Decoder
 }
 
 // Partition describes a partition, and the consumer group's position in it.

@@ -48,6 +48,7 @@ public class Engine {
       case "delete": delete(table, Long.parseLong(argument)); break;
       case "manifests": table.rewriteManifests().clusterBy(file -> 0).commit(); break;
       case "commit": pending.commit(); break;
+      case "rollback": table.manageSnapshots().rollbackTo(table.history().get(0).snapshotId()).commit(); break;
       default: throw new IllegalArgumentException(verb);
     }
     return List.of();

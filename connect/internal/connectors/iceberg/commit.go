@@ -228,6 +228,10 @@ func (t *table) publish(ctx context.Context, s *staged) error {
 	if len(s.after) > 0 {
 		updates = append(updates, object{"action": "set-properties", "updates": s.after})
 	}
+	if t.isOfTopic && !m.isBuiltin {
+		written := object{snapshotProperty: fmt.Sprint(next.ID, next.Sequence)}
+		updates = append(updates, object{"action": "set-properties", "updates": written})
+	}
 	result, err := t.catalog.commit(ctx, t.name, m, []object{m.assertRef(branch)}, updates...)
 	if err != nil {
 		return err

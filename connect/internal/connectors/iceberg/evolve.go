@@ -24,8 +24,8 @@ type evolution struct {
 	lastID      int
 	identifiers []int
 	changed     bool
-	// newest holds the fields of a later record, which new columns must be able to hold.
-	newest []sdk.Field
+	// recent holds the fields of later records, which new columns must be able to hold. A name may recur.
+	recent []sdk.Field
 }
 
 // fit returns a copy of a schema that has been changed to fit a record's value.
@@ -33,7 +33,7 @@ func (e *evolution) fit(s schema, d sdk.Data) (schema, error) {
 	e.lastID, e.identifiers = e.oldID, s.Identifiers
 	root := s.root().clone()
 	e.fitStruct(root, d, 0)
-	e.anticipate(root, e.newest)
+	e.anticipate(root, e.recent)
 	if s.Type, s.Fields = kindStruct, root.fields; e.lastID > max(e.oldID, fieldsMax) {
 		return s, fmt.Errorf("the table would have more than %d fields", fieldsMax)
 	}
@@ -76,6 +76,9 @@ func (e *evolution) relax(f *field) {
 func (e *evolution) fitField(f *field, d sdk.Data, depth int) {
 	if tabular.IsNull(d.Value) && (d.Schema == nil || d.Schema.Optional) {
 		e.relax(f)
+	}
+	if e.ofTopic && f.Type.isNested() && !f.Type.nests(d.Schema) { // the encoder reports it
+		return
 	}
 	if f.Type.kind == kindStruct {
 		e.fitStruct(f.Type, d, depth)

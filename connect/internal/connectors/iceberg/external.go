@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,6 +17,9 @@ const (
 	expireSetting  = externalPrefix + "expire-snapshots-enabled"
 	// sourceProperty names the cluster and the topic of a table in an external catalog, which records no owner itself.
 	sourceProperty = "moldau.source"
+	// snapshotProperty holds the ID and the sequence number of the task's last snapshot there. Like the positions, it
+	// outlasts a rollback by another engine.
+	snapshotProperty = "moldau.snapshot"
 )
 
 // externalKeys returns the sink's properties that select a catalog, by the names of the worker's properties.
@@ -62,6 +66,28 @@ func ExternalTopicSink(setting func(name string) string) (*sdk.Connector, error)
 	return topicConnector(nil, values), nil
 }
 
+// renamedError is an error that names the worker's properties instead of the sink's.
+type renamedError struct{ error }
+
+func (e renamedError) Unwrap() error { return e.error }
+
+func (e renamedError) Error() string {
+	keys := externalKeys()
+	var pairs []string
+	for _, name := range sdk.SortedKeys(keys) {
+		pairs = append(pairs, keys[name], name)
+	}
+	return strings.NewReplacer(append(pairs, catalogPrefix, tables.SettingPrefix)...).Replace(e.error.Error())
+}
+
+// forWorker adapts the error of a topic's task, whose catalog and store the worker's properties configure.
+func forWorker(err error) error {
+	if err == nil {
+		return nil
+	}
+	return renamedError{err}
+}
+
 // checkSource fails if a table in an external catalog holds anything but the task's topic.
 func (t *table) checkSource(m *metadata) error {
 	switch want, got := t.properties[sourceProperty], m.Properties[sourceProperty]; {
@@ -74,4 +100,20 @@ func (t *table) checkSource(m *metadata) error {
 			"catalog; if this cluster replaces that cluster, set %s=%s in the table's properties",
 			t.name, sourceProperty, want)
 	}
+}
+
+// checkHistory fails if another engine has rolled the table of a topic back, so that it lacks rows before its positions.
+func (t *table) checkHistory(ctx context.Context, m *metadata) error {
+	var written snapshot
+	_, invalid := fmt.Sscan(m.Properties[snapshotProperty], &written.ID, &written.Sequence)
+	head := m.Refs[mainBranch].SnapshotID
+	if !t.isOfTopic || invalid != nil || (head != nil && *head == written.ID) {
+		return nil
+	}
+	all, err := t.catalog.loadSnapshots(ctx, t.name, "all")
+	if err == nil && (head == nil || all.Metadata.bypasses(mainBranch, written)) {
+		return fmt.Errorf("the table was rolled back, so it lacks rows: make the snapshot %d current again, or drop %s "+
+			"in its catalog to load the topic again", written.ID, t.name)
+	}
+	return err
 }

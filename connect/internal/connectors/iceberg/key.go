@@ -67,6 +67,9 @@ func (k keyColumns) encode(r *rules, fields []tabular.Field) (string, error) {
 			return "", nil
 		}
 		value, err := f.Type.convert(d)
+		if r.ofTopic && d.Schema != nil && !errors.Is(err, tabular.ErrInexact) {
+			value, err = f.Type.convertForTopic(d)
+		}
 		if err != nil {
 			return "", tabular.Invalid("identifier column %s: type %s: %w", f.Name, f.Type, err)
 		}

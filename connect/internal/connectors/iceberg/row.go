@@ -79,6 +79,9 @@ func (e *encoder) put(f *field, d sdk.Data, l levels) error {
 	case !f.Required:
 		l.definition++
 	}
+	if e.ofTopic && f.Type.isNested() && !f.Type.nests(d.Schema) {
+		return f.Type.misfit(errors.New("the field has another type"))
+	}
 	switch f.Type.kind {
 	case kindStruct:
 		return e.putStruct(f.Type, d, l)

@@ -34,7 +34,7 @@ type table struct {
 	// isOfTopic means that the task's position depends on the table, so the table must never lose a commit.
 	isOfTopic   bool
 	properties  map[string]string // further properties of a new table
-	newest      []sdk.Field       // the columns of the topic's newest record when the table began
+	recent      []sdk.Field       // the fields of the topic's last records when the table began
 	sequence    int64             // the highest sequence number that the task has seen
 	committedMs int64             // when the task last committed rows
 }
@@ -70,6 +70,9 @@ func (t *table) load(ctx context.Context) error {
 	}
 	m := &current.Metadata
 	if err := t.checkSource(m); err != nil {
+		return err
+	}
+	if err := t.checkHistory(ctx, m); err != nil {
 		return err
 	}
 	if t.layout == nil || t.loaded.Metadata.UUID != m.UUID || t.layout.schema.ID != m.SchemaID || t.layout.spec.ID != m.SpecID {
@@ -150,7 +153,7 @@ func (t *table) try(s schema, p spec, r *sdk.Record) error {
 }
 
 func (t *table) create(ctx context.Context, r *sdk.Record, identifiers []string) error {
-	e := evolution{rules: t.encoder.rules, create: true, newest: t.newest}
+	e := evolution{rules: t.encoder.rules, create: true, recent: t.recent}
 	s, err := e.fit(schema{}, r.Value)
 	if err == nil && len(s.Fields) == 0 {
 		err = errors.New("the value must be a struct or a JSON object with at least one value: check the converter")
@@ -192,7 +195,7 @@ func (t *table) create(ctx context.Context, r *sdk.Record, identifiers []string)
 // evolve changes the schema for a record that does not fit because of the given error.
 func (t *table) evolve(ctx context.Context, r *sdk.Record, misfit error) error {
 	m := &t.loaded.Metadata
-	e := evolution{rules: t.encoder.rules, oldID: m.LastColumnID, newest: t.newest}
+	e := evolution{rules: t.encoder.rules, oldID: m.LastColumnID, recent: t.recent}
 	s, err := e.fit(t.layout.schema, r.Value)
 	if err == nil && !e.changed {
 		err = misfit

@@ -58,7 +58,8 @@ func topicConnector(b *Builtin, external map[string]string) *sdk.Connector {
 			{Name: schemaapi.KeyStrategyProperty}, {Name: schemaapi.ValueStrategyProperty},
 		},
 		OpenSink: func(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
-			return b.openTopicSink(ctx, t, external)
+			task, err := b.openTopicSink(ctx, t, external)
+			return task, forWorker(err)
 		},
 	}
 }
@@ -123,14 +124,19 @@ func (s *topicSink) sinkConfig(upserts bool) *sdk.Config {
 	return c
 }
 
+// Put implements sdk.SinkTask.
+func (s *topicSink) Put(ctx context.Context, records []sdk.Record) error {
+	return forWorker(s.sink.Put(ctx, records))
+}
+
 // Flush restarts the task soon after one of its tables was dropped, even if no record arrives.
 func (s *topicSink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) {
 	if err := s.checkTables(ctx); err != nil {
-		return nil, err
+		return nil, forWorker(err)
 	}
 	safe, err := s.sink.Flush(ctx)
 	s.reportProblems()
-	return safe, err
+	return safe, forWorker(err)
 }
 
 // checkTables asks an external catalog once for each commit interval.

@@ -49,22 +49,28 @@ func renameReserved(fields []tabular.Field) []tabular.Field {
 	return fields
 }
 
-// readNewestSchema remembers the columns of the topic's newest value, if that is valid.
-func (s *topicSink) readNewestSchema(ctx context.Context, topic tabletask.Topic) error {
-	value, err := topic.NewestValue(ctx)
-	if err != nil || value == nil {
+// readRecentSchemas remembers the fields of the valid records at the end of the topic.
+func (s *topicSink) readRecentSchemas(ctx context.Context, topic tabletask.Topic) error {
+	records, err := topic.Recent(ctx)
+	if err != nil {
 		return err
 	}
-	d, err := s.decoder.Value(ctx, value)
-	if errors.Is(err, tabletask.ErrUndecodable) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	c, _ := s.changeOf(&sdk.Record{Value: d}) // an invalid change may have no columns
-	s.rows.newest = nil
-	for _, f := range renameReserved(c.row) {
-		s.rows.newest = append(s.rows.newest, sdk.Field{Name: f.Name, Schema: f.Schema})
+	s.rows.recent = nil
+	for _, r := range records {
+		value, err := s.decoder.Value(ctx, r.Value)
+		if errors.Is(err, tabletask.ErrUndecodable) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		key, err := s.decoder.Key(ctx, r.Key)
+		if err != nil {
+			return err
+		}
+		c, _ := s.changeOf(&sdk.Record{Value: value}) // an invalid change may have no columns
+		for _, f := range slices.Concat(renameReserved(c.row), s.keyColumns(&c, key)) {
+			s.rows.recent = append(s.rows.recent, sdk.Field{Name: f.Name, Schema: f.Schema})
+		}
 	}
 	return nil
 }
@@ -79,28 +85,50 @@ func (e *evolution) anticipate(t *dataType, later []sdk.Field) {
 }
 
 func (e *evolution) anticipateField(f *field, later *sdk.Schema) {
-	switch {
+	isStruct := later != nil && later.Type == sdk.Object && later.Name != tabular.VariableDecimal
+	switch kind := f.Type.kind; {
 	case later == nil:
-	case f.Type.kind == kindStruct:
+	case kind == kindStruct && isStruct:
 		e.anticipate(f.Type, later.Fields)
-	case f.Type.isNested():
+	case (kind == kindList && later.Type == sdk.Array) || (kind == kindMap && later.Type == sdk.Map):
 		e.anticipateField(f.Type.fields[len(f.Type.fields)-1], later.Elem)
-	case f.ID > e.oldID && !isNestedSchema(later):
+	case f.ID <= e.oldID:
+	case kind == kindBoolean && isStruct && !isMarkerSchema(later): // a struct without fields has gained some
+		if grown := e.newField(f.Name, sdk.Data{Schema: later}, false, 1); grown != nil {
+			f.Type = grown.Type
+		}
+	case f.Type.isNested() || isNestedSchema(later):
+		f.Type = &dataType{kind: kindString}
+	default:
 		f.Type = widened(f.Type, new(topicPrimitiveOf(later)))
 	}
 }
 
-// widened returns a type for the values of two primitive types, or the earlier one if there is none.
-func widened(earlier, later *dataType) *dataType {
-	isWhole := earlier.kind == kindInt || earlier.kind == kindLong
-	switch {
-	case isWhole && later.isFloat():
-		return &dataType{kind: kindDouble}
-	case later.kind == kindDecimal && (isWhole || (earlier.kind == kindDecimal && later.scale > earlier.scale)),
-		earlier.kind == kindDate && later.hasDate(),
-		later.kind == kindString && earlier.kind != kindBinary,
-		later.kind == kindBinary && earlier.kind == kindString:
-		return later
+// widened returns a type for the values of two primitive types.
+func widened(a, b *dataType) *dataType {
+	double := &dataType{kind: kindDouble}
+	for _, t := range []*dataType{a, b, double} {
+		if t.covers(a) && t.covers(b) {
+			return t
+		}
 	}
-	return earlier
+	return &dataType{kind: kindString}
+}
+
+// covers reports whether a type can hold the values of another. Few longs are too large for a double.
+func (t *dataType) covers(other *dataType) bool {
+	isWhole := other.kind == kindInt || other.kind == kindLong
+	switch t.kind {
+	case kindLong:
+		return isWhole
+	case kindDouble:
+		return isWhole || other.isFloat()
+	case kindDecimal:
+		return isWhole || (other.kind == kindDecimal && other.scale <= t.scale)
+	case kindTimestamp, kindTimestampTZ:
+		return other.kind == t.kind || other.kind == kindDate
+	case kindBinary:
+		return other.kind == kindBinary || other.kind == kindString
+	}
+	return other.kind == t.kind
 }

@@ -72,6 +72,7 @@ func (t *table) missingOfTopic(s *staged) (rows []*row) {
 
 // Resume implements tabletask.Sink.
 func (s *topicSink) Resume(ctx context.Context, topic tabletask.Topic) (r tabletask.Resumption, err error) {
+	defer func() { err = forWorker(err) }()
 	s.id, s.decoder = topic.ID, topic.Decoder
 	source := topic.Cluster + "/" + base64.RawURLEncoding.EncodeToString(s.id[:])
 	for _, t := range []*table{s.rows, s.invalid} {
@@ -90,7 +91,7 @@ func (s *topicSink) Resume(ctx context.Context, topic tabletask.Topic) (r tablet
 	}
 	if s.rows.loaded != nil {
 		s.format = s.rows.loaded.Metadata.Properties[tables.FormatProperty]
-	} else if err := s.readNewestSchema(ctx, topic); err != nil {
+	} else if err := s.readRecentSchemas(ctx, topic); err != nil {
 		return r, err
 	}
 	s.resumed = make([]position, len(topic.Partitions))

@@ -163,6 +163,10 @@ func (s *topicSink) encodeRecord(ctx context.Context, r *sdk.Record) (row, error
 	} else if s.format == "" {
 		return row{}, tabular.Invalid("the tombstone precedes the first value, which decides the table's format")
 	}
+	if s.hasLostFields(r) {
+		return row{}, tabular.Invalid("the value has no fields, unlike the table, or its schema is recursive: " +
+			"write such values to another topic")
+	}
 	c, err := s.changeOf(r)
 	if err != nil {
 		return row{}, err
@@ -182,6 +186,13 @@ func (s *topicSink) encodeRecord(ctx context.Context, r *sdk.Record) (row, error
 	}
 	shaped.Value = c.value()
 	return s.rows.encode(ctx, shaped)
+}
+
+// hasLostFields reports whether a value needs a single column, although the table has a column for each field.
+func (s *topicSink) hasLostFields(r *sdk.Record) bool {
+	_, isStruct := r.Value.Value.(*sdk.Struct)
+	isSingle := !isStruct && r.Value.Value != nil && r.Truncate == nil
+	return isSingle && s.rows.loaded != nil && s.rows.layout.root.find(valueColumn, false) < 0
 }
 
 // changeOf returns the effect of a record, with the columns of its value.
@@ -245,13 +256,7 @@ func (s *topicSink) addKey(ctx context.Context, c *change, r *sdk.Record) (sdk.D
 		}
 		return sdk.Data{Value: tabular.Fields(fields)}, nil
 	}
-	var fields []tabular.Field
-	if !tabular.IsNull(key.Value) {
-		fields = slices.DeleteFunc(renameReserved(columnsOf(keyColumn, key)), func(f tabular.Field) bool {
-			_, isInValue := s.encoder.find(c.row, f.Name)
-			return isInValue
-		})
-	}
+	fields := s.keyColumns(c, key)
 	identity.row[0].Name = rawKeyColumn
 	c.row = append(append(append(s.scratch.row[:0], fields...), c.row...), identity.row...)
 	c.before, c.isEvent = nil, false
@@ -262,6 +267,17 @@ func (s *topicSink) addKey(ctx context.Context, c *change, r *sdk.Record) (sdk.D
 		return key, nil
 	}
 	return identity.value(), nil
+}
+
+// keyColumns returns the fields of a key that the value does not have.
+func (s *topicSink) keyColumns(c *change, key sdk.Data) []tabular.Field {
+	if tabular.IsNull(key.Value) {
+		return nil
+	}
+	return slices.DeleteFunc(renameReserved(columnsOf(keyColumn, key)), func(f tabular.Field) bool {
+		_, isInValue := s.encoder.find(c.row, f.Name)
+		return isInValue
+	})
 }
 
 // isIdentifiedByFields reports whether the fields of the key identify a row. That holds for the primary key of a

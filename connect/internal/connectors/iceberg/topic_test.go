@@ -55,7 +55,7 @@ func (s *topicSite) resume(committed int64, receipt string) (*topicSink, tableta
 		Partitions: []tabletask.Partition{
 			{Start: s.start, End: int64(len(s.records)), Committed: committed, Receipt: receipt},
 		},
-		NewestValue: func(context.Context) ([]byte, error) { return nil, nil },
+		Recent: func(context.Context) ([]*kgo.Record, error) { return nil, nil },
 		RecordAt: func(_ context.Context, _ int32, offset int64) (*kgo.Record, error) {
 			return s.records[offset], nil
 		},

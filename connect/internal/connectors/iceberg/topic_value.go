@@ -14,7 +14,9 @@ import (
 // convertForTopic is like convert, for a value with a schema. It never interprets a value as another type, because the
 // string 007 is not the number 7. As in Avro and Protobuf, a string and its bytes in UTF-8 are the same value.
 func (t *dataType) convertForTopic(d sdk.Data) ([]byte, error) {
-	if isNestedSchema(d.Schema) {
+	if isNestedSchema(d.Schema) && t.kind == kindString {
+		return sdk.JSON{}.Append(nil, d)
+	} else if isNestedSchema(d.Schema) {
 		return nil, t.misfit(errors.New("the field is nested or a union"))
 	}
 	from := topicPrimitiveOf(d.Schema)
@@ -52,6 +54,19 @@ func (t *dataType) convertForTopic(d sdk.Data) ([]byte, error) {
 	return value, nil
 }
 
+// nests reports whether a nested type is of the same kind as a schema, if there is one.
+func (t *dataType) nests(s *sdk.Schema) bool {
+	switch {
+	case s == nil:
+		return true
+	case t.kind == kindList:
+		return s.Type == sdk.Array
+	case t.kind == kindMap:
+		return s.Type == sdk.Map
+	}
+	return s.Type == sdk.Object
+}
+
 // admits reports whether a column may receive the values of a type, if it can hold them exactly.
 func (t *dataType) admits(from *dataType) bool {
 	isRelated := (from.isNumber() && t.isNumber()) || (from.kind == kindDate && t.hasDate())
@@ -64,8 +79,8 @@ func (t *dataType) isNumber() bool {
 
 // misfit returns the error for a field whose type has changed.
 func (t *dataType) misfit(cause error) error {
-	return fmt.Errorf("%w, and the column's type %s cannot change: give the field a new name; for a wider number or a "+
-		"string, 'moldau table drop' loads the topic again with the new type", cause, t)
+	return fmt.Errorf("%w, and the column's type %s cannot change: give the field a new name, or run 'moldau "+
+		"table drop', which loads the topic again with a type for both", cause, t)
 }
 
 // timeLimits holds the first and the last time that all readers can represent. They stand for the infinities.
