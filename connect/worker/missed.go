@@ -194,7 +194,7 @@ func (s *sinkRun) review(ctx context.Context) error {
 			continue
 		}
 		if from := max(state.next, start); from < end.Offset && s.appendsToTable(tp.Topic) {
-			if err := s.reportCompacted(ctx, tp, []span{{from, end.Offset}}); err != nil {
+			if err := s.reportCompacted(ctx, tp, []span{{from, end.Offset}}, true); err != nil {
 				return err
 			}
 		}

@@ -57,7 +57,8 @@ func (s *sinkRun) admitPartition(ctx context.Context, p kgo.FetchTopicPartition)
 		err = s.noticeRegisteredKeys(ctx, p.Records)
 	}
 	if err == nil && s.appendsToTable(p.Topic) {
-		err = s.reportCompacted(ctx, tp, gapsBefore(max(state.next, p.LogStartOffset), p.Records))
+		transactional := slices.ContainsFunc(p.Records, func(r *kgo.Record) bool { return r.Attrs.IsTransactional() })
+		err = s.reportCompacted(ctx, tp, gapsBefore(max(state.next, p.LogStartOffset), p.Records), transactional)
 	}
 	if err != nil {
 		return 0, err

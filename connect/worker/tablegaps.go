@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -51,12 +52,16 @@ func (s *sinkRun) appendsToTable(topic string) bool {
 
 // reportCompacted tells an append table which of the offsets that the consumer has skipped were removed by compaction.
 // The consumer also skips transaction markers and aborted records, so only the log itself can tell.
-func (s *sinkRun) reportCompacted(ctx context.Context, tp sdk.TopicPartition, skipped []span) error {
+func (s *sinkRun) reportCompacted(
+	ctx context.Context, tp sdk.TopicPartition, skipped []span, transactional bool,
+) error {
 	if len(skipped) == 0 {
 		return nil
 	}
 	rules, err := s.cleanupOf(ctx, tp.Topic)
-	if err != nil || !strings.Contains(rules.policy, "compact") {
+	// The policy may have changed since the compaction. A single offset is then taken for a marker, to save requests.
+	mayBeCompacted := func(gap span) bool { return gap.end-gap.from > 1 || !transactional }
+	if err != nil || (!strings.Contains(rules.policy, "compact") && !slices.ContainsFunc(skipped, mayBeCompacted)) {
 		return err
 	}
 	var complete []span

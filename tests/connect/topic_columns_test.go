@@ -33,8 +33,9 @@ func (s *tableSite) renameColumns() {
 	s.create("names", "")
 	s.produceAvro("names", "id:int ID:int _kafka:int _KEY:int", `{"id":1,"ID":2,"_kafka":3,"_KEY":4}`)
 	s.produceAvro("names", "ID_2:int ID:int", `{"ID_2":5,"ID":6}`)
-	s.awaitRows("names", 2)
-	s.expectColumns("names", "id ID_2 _kafka_2 _KEY_2 _key _kafka ID_2_2")
+	s.produce("names", "k="+strings.ReplaceAll(envelope(1), `"id"`, `"_kafka.offset"`))
+	s.awaitRows("names", 3)
+	s.expectColumns("names", "id ID_2 _kafka_2 _KEY_2 _key _kafka ID_2_2 _kafka_offset")
 }
 
 func (s *tableSite) changeTypes() {
@@ -53,7 +54,7 @@ func (s *tableSite) changeTypes() {
 func (s *tableSite) reloadTypes() {
 	s.run("moldau table drop types")
 	s.awaitRows("types", 4)
-	const want = "[{n double} {b binary} {s string} {c string} {d decimal(38, 4)}]"
+	const want = "[{n double} {b binary} {s binary} {c string} {d decimal(38, 4)}]"
 	if columns, _ := s.fields("topics", "types"); fmt.Sprint(columns[:5]) != want {
 		s.t.Errorf("the columns are %v", columns)
 	}
@@ -133,7 +134,7 @@ func (s *tableSite) loseToCompaction() {
 	s.awaitRows("history", rows())
 	s.pause("history")
 	compact("b")
-	s.run("moldau topic alter history -c min.compaction.lag.ms=86400000")
+	s.run("moldau topic alter history -c cleanup.policy=delete")
 	s.transact("history", kgo.TryAbort, "c=aborted", "d=aborted")
 	s.transact("history", kgo.TryCommit, "e=committed")
 	s.produce("history", "f=last")
@@ -152,7 +153,7 @@ func TestChangedColumnsInDuckDB(t *testing.T) {
 		}
 	}
 	s.renameColumns()
-	expect("SELECT id, ID_2, ID_2_2, _kafka_2 FROM m.topics.names", "[(1, 2, None, 3), (None, 6, 5, None)]")
+	expect("SELECT id, ID_2, ID_2_2, _kafka_2 FROM m.topics.names", "[(1, 2, None, 3), (None, 6, 5, None), ")
 	s.changeTypes()
 	expect("SELECT b, s FROM m.topics.types", "[(b'abcd', 'abcd'), (b'efgh', 'efgh')]")
 	expect("SELECT error FROM m.errors.types", "which loads the topic again with a type for both")

@@ -144,6 +144,9 @@ func (t *dataType) lookup(path string, ignoreCase bool) *field {
 	if i := t.find(path, ignoreCase); i >= 0 {
 		return t.fields[i]
 	}
+	if i := slices.IndexFunc(t.fields, func(f *field) bool { return f.Name == path }); i >= 0 { // a renamed column
+		return t.fields[i]
+	}
 	if first, rest, nested := strings.Cut(path, "."); nested {
 		if i := t.find(first, ignoreCase); i >= 0 {
 			return t.fields[i].Type.lookup(rest, ignoreCase)

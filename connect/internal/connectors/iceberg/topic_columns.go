@@ -26,12 +26,16 @@ func (f *field) source() string {
 }
 
 // renameApart gives a new field of a struct a name that differs from the others in more than case. DuckDB cannot read
-// the table otherwise.
+// the table otherwise. The name has no dots, because other readers would take it for the path of a nested field.
 func (f *field) renameApart(others []*field) {
-	source := f.Name
+	source, base := f.Name, strings.ReplaceAll(f.Name, ".", "_")
+	f.Name = base
 	isTaken := func(other *field) bool { return strings.EqualFold(other.Name, f.Name) }
 	for n := 2; slices.ContainsFunc(others, isTaken); n++ {
-		f.Name, f.Doc = fmt.Sprint(source, "_", n), sourceDoc+source
+		f.Name = fmt.Sprint(base, "_", n)
+	}
+	if f.Name != source {
+		f.Doc = sourceDoc + source
 	}
 }
 
