@@ -96,6 +96,8 @@ func mysqlSession(a *address, writes bool) (map[string]string, error) {
 	out["autocommit"], out["sql_select_limit"] = "1", "18446744073709551615"
 	if writes {
 		out["sql_mode"] = strictMode
+		// The driver escapes values for UTF-8. In GBK or Shift JIS, a character could absorb the backslash.
+		out["character_set_client"] = "'utf8mb4'"
 	}
 	return out, nil
 }

@@ -1,6 +1,7 @@
 package sql_test
 
 import (
+	"database/sql"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -172,6 +173,31 @@ func TestSupersededEvents(t *testing.T) {
 			t.Errorf("got %s, rejected %v", got, b.Rejected)
 		}
 	})
+}
+
+// TestLiteralsStayText checks that no setting of the session lets a value end its literal in MariaDB.
+func TestLiteralsStayText(t *testing.T) {
+	server := sdktest.MariaDB(t)
+	pool, err := sql.Open("mysql", fmt.Sprintf("test:secret@tcp(127.0.0.1:%d)/test", server.Port))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pool.Close()
+	db := &database{DB: pool, name: "mariadb"}
+	db.do(t, "CREATE TABLE `a?``b` (id BIGINT PRIMARY KEY, `c?``'d` TEXT) CHARACTER SET utf8mb4")
+	const text = `丐' ぁ'); SELECT 1; -- \'? \`
+	settings := []string{"character_set_client=gbk", "character_set_client=sjis", "sql_mode='NO_BACKSLASH_ESCAPES'"}
+	for _, setting := range settings {
+		url := fmt.Sprintf("jdbc:mariadb://127.0.0.1:%d/test?sessionVariables=%s", server.Port, setting)
+		db.keys = map[string]string{"connection.url": url, "connection.user": "test", "connection.password": "secret"}
+		var log changeLog
+		log.add("t", int64(1), nil)
+		log.add("t", int64(1), map[string]any{"c?`'d": text})
+		b := db.putWithin(t, log, 0, "table.name.format", "a?`b")
+		if got := db.rows(t, "SELECT * FROM `a?``b`"); got != "1|"+text+"|" || len(b.Rejected) > 0 {
+			t.Errorf("%s: got %s, rejected %v", setting, got, b.Rejected)
+		}
+	}
 }
 
 // TestTriggerOrder checks that a trigger sees every change, in the order of the records.
