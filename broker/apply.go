@@ -12,6 +12,12 @@ func (b *Broker) follow() {
 		return
 	}
 	old := b.manager.Load().Image()
+	if b.cfg.Settings.Mixed {
+		if err := b.checkKafkaChange(old, img); err != nil {
+			b.fail(err)
+			return
+		}
+	}
 	b.watchLeaderless(old, img)
 	b.encryption.keeper.Apply(img)
 	b.manager.Load().Apply(img)

@@ -204,6 +204,8 @@ func New(cfg Config) (*Broker, error) {
 		return nil, errors.New("broker config: settings, file system, network, clock, entropy and events are required")
 	case len(cfg.Settings.EncryptionKeys) > 0 && cfg.MasterKey == nil:
 		return nil, errors.New("broker config: moldau.encryption.key is set, so a master key is required")
+	case cfg.Settings.Mixed && cfg.Restore != nil:
+		return nil, errors.New("broker config: a broker in an Apache Kafka cluster cannot restore a backup")
 	case cfg.Settings.Shards == 0 && cfg.Shards < 1:
 		return nil, errors.New("broker config: the number of shards is not set")
 	case cfg.Store == nil && cfg.Settings.IsBroker && config.ResolveBackup(cfg.Settings.Layers()).Enabled, cfg.Restore != nil && cfg.Restore.Store == nil:
@@ -296,7 +298,7 @@ func (b *Broker) Run(ctx context.Context) error {
 	case <-ctx.Done():
 		return b.close(true)
 	case err := <-b.failed:
-		return errors.Join(err, b.close(false))
+		return errors.Join(err, b.close(b.leavesCleanly(err)))
 	}
 }
 

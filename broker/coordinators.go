@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/coordinator/share/state"
 	"github.com/moldau/moldau/broker/coordinator/txn"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/remote/backup/catalog"
 	"github.com/moldau/moldau/broker/storage/batch"
@@ -20,7 +21,14 @@ import (
 // coordinator calls fail if the settings are invalid for it. fencedBelow returns
 // txn.Config.FencedBelow.
 func coordinatorKinds(set *config.Broker, tuning *tune.Params, fencedBelow func() int64, fail func(error)) coord.Kinds {
-	return coord.Kinds{groupKind(set, tuning, fail), transactionKind(set, tuning, fencedBelow, fail), shareKind(&set.ShareCoordinator)}
+	kinds := coord.Kinds{groupKind(set, tuning, fail), transactionKind(set, tuning, fencedBelow, fail),
+		shareKind(&set.ShareCoordinator)}
+	if set.Mixed {
+		for _, k := range kinds {
+			k.Configs = mixed.TopicConfigs(k.KeyType, k.Configs)
+		}
+	}
+	return kinds
 }
 
 // shareKind describes the share coordinators.

@@ -18,7 +18,7 @@ func (b *Broker) startFetcher() error {
 		MinBytes: int32(set.ReplicaFetchMinBytes), PartitionBytes: int32(set.ReplicaFetchMaxBytes),
 		AnswerBytes: int32(set.ReplicaFetchResponseMaxBytes), BackoffMax: set.ReplicaFetchBackoff,
 		WindowBytes: int32(set.ReplicaStreamWindowBytes), Timeout: set.ReplicaSocketTimeout, Throttle: b.newThrottle(quota.Follower), ArrivalMax: b.unthrottledLag(), Life: b.life,
-		Relay: b.relay,
+		Relay: b.relay, Mixed: set.Mixed,
 		Memory: fetcher.Memory{
 			Bytes: b.memory.followers, Directories: len(set.LogDirs),
 			AnswerSet: set.Static["replica.fetch.response.max.bytes"] != "",

@@ -71,6 +71,9 @@ func (b *Broker) host() healthapi.Host {
 	h := s.Host()
 	if s.Running == nil && !s.ControllerOnly {
 		h.Behind = status.DemotedBehind(b.manager.Load(), s.Now.Add(-b.cfg.Settings.ReplicaLagMax/keepsUpShare))
+		if b.cfg.Settings.Mixed {
+			h.Mixed = status.Mixed(b.manager.Load())
+		}
 	}
 	return h
 }

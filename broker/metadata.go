@@ -45,6 +45,9 @@ func (b *Broker) startUplink(ctx context.Context) error {
 		cfg.Listeners = append(cfg.Listeners, uplink.Listener{Name: a.Name, Host: a.Host, Port: uint16(a.Port)})
 	}
 	cfg.Features = controller.RegisteredFeatures()
+	if set.Mixed {
+		b.adaptUplink(&cfg)
+	}
 	up, err := uplink.New(cfg)
 	if err != nil {
 		return err
@@ -82,7 +85,11 @@ func (b *Broker) awaitMetadata(ctx context.Context) error {
 		case <-ctx.Done():
 			return errors.New("stopped while waiting for the metadata log")
 		case <-timer.C():
-			reported = bootstrap.ReportWaiting(b.cfg.Events, "the active controller: "+b.uplink.Trouble()+noMajorityAdvice, reported)
+			what := "the active controller: " + b.uplink.Trouble()
+			if !b.cfg.Settings.Mixed {
+				what += noMajorityAdvice
+			}
+			reported = bootstrap.ReportWaiting(b.cfg.Events, what, reported)
 			timer.Reset(reportWaitingAfter)
 		}
 	}

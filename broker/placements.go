@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
@@ -99,7 +100,11 @@ func (b *Broker) place(where map[*logdir.Dir][]kafka.TopicPartition) {
 // reportLost asks the controller to mark a damaged replica as lost and to elect another leader
 // (K4).
 func (b *Broker) reportLost(id kafka.TopicPartition) {
-	b.placements.put([]kafka.TopicPartition{id}, kafka.DirLost)
+	lost := kafka.DirLost
+	if b.cfg.Settings.Mixed {
+		lost = mixed.KafkaLost
+	}
+	b.placements.put([]kafka.TopicPartition{id}, lost)
 }
 
 // placeLoop sends placements to the controller until the node stops.

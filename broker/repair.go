@@ -18,6 +18,7 @@ func (b *Broker) startRepair() {
 		Wake: b.corrupt, Stop: b.stop, Send: b.courier.Send, Controller: b.uplink, Exclusively: b.cleaner.Load().Exclusively,
 		Settings: func() config.Scrub { return config.ResolveScrub(b.layers(b.manager.Load().Image(), "")) },
 		Backup:   b.readBackup,
+		Mixed:    b.cfg.Settings.Mixed,
 		Remote: func(root *metarecord.Root, plan seglog.ReadPlan, timeout time.Duration) (*logdir.Extent, error) {
 			return b.tier.Reader().ReadWithin(root, plan, timeout)
 		},

@@ -21,6 +21,9 @@ func LoadSettings(fsys vfs.FS, clk clock.Clock, properties []config.Property) (*
 	if err != nil || set.IsController {
 		return set, report, err
 	}
+	if properties, stored := withStoredMode(fsys, set, properties); stored {
+		return config.Load(properties)
+	}
 	address := voterAddress(fsys, clk, set)
 	if address == "" {
 		return set, report, nil

@@ -58,6 +58,7 @@ func (b *Broker) identityConfig() identity.Config {
 	return identity.Config{
 		FS: b.cfg.FS, Entropy: b.cfg.Entropy, NodeID: set.NodeID,
 		LogDirs: set.LogDirs, MetadataDir: set.MetadataDir, Controller: set.IsController, Told: !bootstrap.Alone(set),
+		Mixed: set.Mixed,
 	}
 }
 
@@ -69,6 +70,9 @@ func (b *Broker) identify(ctx context.Context) (*raftmeta.Store, error) {
 	}
 	var store *raftmeta.Store
 	id, err := identity.Open(b.identityConfig(), func(id identity.Identity) (cluster string, err error) {
+		if b.cfg.Settings.Mixed {
+			return b.finder().FindKafkaCluster(ctx, b.configuredControllers())
+		}
 		cluster, store, err = b.finder().FindCluster(ctx, id)
 		return cluster, err
 	})

@@ -73,6 +73,7 @@ func (b *Broker) close(clean bool) error {
 	if b.relay != nil {
 		b.relay.Close()
 	}
+	clean = clean && !b.mayHoldLeadership()
 	cleanDirs := clean // an offline or full directory does not prevent a clean shutdown of the others
 	for _, d := range b.dirs {
 		keep("log directory "+d.Path(), d.Close(cleanDirs && (b.manager.Load() != nil || untouched(d)), b.stopEpoch(d)))

@@ -67,6 +67,7 @@ func (b *Broker) topicConfig(img *metaimage.Image, topic string) shard.TopicConf
 			Tier:      tierConfig(layers, &t), Out: b.cfg.Tuning.Out,
 			ProducerCheck: cmp.Or(b.cfg.Tuning.ProducerCheck, b.cfg.Settings.ProducerCheck),
 		},
+		AcceptsLoss: t.UncleanLeaderElection,
 		Options: logdir.Options{
 			Durability:      t.Durability,
 			FileDeleteDelay: t.FileDeleteDelay,

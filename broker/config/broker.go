@@ -18,6 +18,8 @@ type Broker struct {
 	IsBroker     bool // process.roles includes broker
 	IsController bool // process.roles includes controller
 	Rack         string
+	// Mixed is moldau.mixed.cluster.enable: the controllers are those of Apache Kafka.
+	Mixed bool
 
 	// Listeners are all the addresses to listen on, in the configured order.
 	Listeners []Listener
@@ -245,6 +247,7 @@ func (b *Broker) fill(l Layers) {
 	num := func(name string) int { return int(v(name).Int) }
 	ms := func(name string) time.Duration { return millis(v(name).Int) }
 
+	b.Mixed = l.mixed()
 	b.Rack = v("broker.rack").Text
 	b.InterBrokerToo = upper(v("moldau.inter.broker.listeners.too").List)
 	b.EncryptionKeys = v("moldau.encryption.key").List

@@ -21,6 +21,9 @@ func (l *Layers) describeComputedDefault(d *Description, brokers int) {
 // computedDefault returns the value that an unset broker property has in effect, or "" if the table's
 // default applies.
 func (l *Layers) computedDefault(name string, brokers int) string {
+	if name == "default.replication.factor" && l.mixed() {
+		return table.byBroker[name].Kafka.Text
+	}
 	switch name {
 	case "default.replication.factor", "offsets.topic.replication.factor",
 		"transaction.state.log.replication.factor", "share.coordinator.state.topic.replication.factor":

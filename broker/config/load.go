@@ -29,6 +29,7 @@ func load(properties []Property, votes bool) (*Broker, *Report, error) {
 	l.classify(properties)
 	b := &Broker{Static: l.static}
 	if len(l.problems) == 0 {
+		l.mixedDefaults()
 		l.kafkaTimeouts()
 		conflicts := crossCheck(b.Layers()) // Kafka's rules apply to the configured values
 		l.adjust()
@@ -43,6 +44,7 @@ func load(properties []Property, votes bool) (*Broker, *Report, error) {
 		l.extraChecks(b)
 		l.lists(b)
 		l.connectionLimits(b)
+		l.rejectInMixed(b)
 	}
 	l.rejectUnsupported()
 	if len(l.problems) > 0 {

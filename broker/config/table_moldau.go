@@ -5,6 +5,7 @@ import "github.com/moldau/moldau/internal/protocol/ownership"
 // moldauEntries returns the properties that Kafka does not have.
 func moldauEntries() []Entry {
 	return []Entry{
+		mixedEntry(),
 		{Name: "moldau.durability", Type: String, Scope: ScopeTopic, Default: value("sync"), Valid: oneOf{"sync", "os"}, Importance: High,
 			Synonyms: []Synonym{{"moldau.durability", 1}},
 			Doc:      "When a write is acknowledged. With sync, the write is on stable storage. With os, it is in the operating system's page cache, as in Kafka. The value cannot be changed after the topic is created."},

@@ -11,4 +11,9 @@ func (e emitter) host(h *healthapi.Host) {
 		const help = "1 while this broker is demoted. The cause is a slow disk, a slow network or an unstable broker."
 		e.gauge("moldau_broker_demoted", help, boolValue(h.Demotion == cause), "cause", string(cause))
 	}
+	if h.Mixed != nil {
+		const help = "Registered brokers that run Apache Kafka. Only a broker under Kafka's controllers has " +
+			"this metric."
+		e.gauge("moldau_mixed_kafka_brokers", help, float64(len(h.Mixed.KafkaBrokers)))
+	}
 }

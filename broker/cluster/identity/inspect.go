@@ -36,6 +36,7 @@ type dirContents struct {
 	unrelated  string // name of an unrelated entry that a node would mistake for its own
 	kafkaFile  string // name of a file of Kafka's metadata log, or empty
 	raft       bool   // it contains Raft files
+	mixed      bool   // it contains MixedName
 	exporting  bool   // an export to Kafka is incomplete
 }
 
@@ -72,6 +73,7 @@ func inspectDir(fsys vfs.FS, dir string) (f dirContents) {
 				f.unrelated = info.Name
 			}
 		case !info.Dir && isNodeFile(strings.TrimSuffix(info.Name, unfinishedSuffix)):
+			f.mixed = f.mixed || info.Name == MixedName
 			f.ours = f.ours || strings.HasPrefix(info.Name, "moldau.")
 		case !info.Dir && (strings.HasSuffix(info.Name, unfinishedSuffix) || strings.HasPrefix(info.Name, journalPrefix)):
 			f.unrelated = info.Name
@@ -94,7 +96,7 @@ func inspectDir(fsys vfs.FS, dir string) (f dirContents) {
 // belongs to a node.
 func isNodeFile(name string) bool {
 	switch name {
-	case PropertiesName, DirectoryName, "moldau.lock", "moldau.marks", "moldau.reserve",
+	case PropertiesName, DirectoryName, MixedName, "moldau.lock", "moldau.marks", "moldau.reserve",
 		seglog.CleanShutdownFile, seglog.RecoveryPointFile, seglog.HighWatermarkFile, seglog.LogStartFile, seglog.CleanerFile:
 		return true
 	}

@@ -28,6 +28,8 @@ type Config struct {
 	// Told is set if the metadata directory's ID is sent to other nodes before the cluster is
 	// known. The ID must then be durable first.
 	Told bool
+	// Mixed is set if the node is a broker in an Apache Kafka cluster.
+	Mixed bool
 }
 
 // Directory is a log directory and its identity.
@@ -153,6 +155,9 @@ func check(cfg Config, dirs []dirContents) (Identity, error) {
 	}
 	id, err := agree(cfg, dirs)
 	if err != nil {
+		return Identity{}, err
+	}
+	if err := rejectOtherMode(cfg, dirs); err != nil {
 		return Identity{}, err
 	}
 	if err := rejectUnrelated(dirs); err != nil {

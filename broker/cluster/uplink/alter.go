@@ -112,6 +112,9 @@ func (u *Uplink) RefusedAlterations() uint64 { return u.rejected.Load() }
 
 // complete reports the result of one proposal.
 func (u *Uplink) complete(a *Alteration, d replica.ProposalResult) {
+	if u.cfg.Mixed {
+		d = kraftResult(d)
+	}
 	if d.Unanswered || d.Code != kafka.ErrNone {
 		u.rejected.Add(1)
 	}

@@ -32,6 +32,9 @@ func (e foreignError) Error() string {
 
 // checkCluster verifies that the controller on l belongs to this node's cluster and history.
 func (u *Uplink) checkCluster(l *link) error {
+	if u.cfg.Mixed {
+		return u.checkKRaft(l)
+	}
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.SetVersion(clusterCheckVersion)
 	req.ClientSoftwareName, req.ClientSoftwareVersion = kafka.BrokerClientID, "1"

@@ -101,6 +101,10 @@ type Config struct {
 	// Proof returns the results of log recovery. It is called for each registration, and may be
 	// nil.
 	Proof func() metarecord.Proof
+	// Mixed is set if the controllers are those of Apache Kafka.
+	Mixed bool
+	// PreviousEpoch returns the broker epoch of the last clean shutdown, for Kafka's controllers. It may be nil.
+	PreviousEpoch func() int64
 	// AppliedOffset returns the metadata offset that the broker has applied. If it is nil, the
 	// offset of the published image is used.
 	AppliedOffset func() int64

@@ -37,8 +37,13 @@ func (u *Uplink) follow() {
 	var l *link
 	var b backoff
 	responded, taken := false, clock.Mono(0) // since when this node has been mistaken for the active controller, or 0
+	fetch := u.fetchOnce
+	if u.cfg.Mixed {
+		var tail uncommitted
+		fetch = func(l **link) error { return u.fetchKRaft(l, &tail) }
+	}
 	for !u.closed() {
-		err := u.fetchOnce(&l)
+		err := fetch(&l)
 		switch now := u.cfg.Clock.Mono(); {
 		case errors.Is(err, errTakenForActive) && taken == 0:
 			taken = now
@@ -67,10 +72,7 @@ func (u *Uplink) follow() {
 // fetchOnce sends one Fetch request and applies the response.
 func (u *Uplink) fetchOnce(l **link) error {
 	img := u.cfg.Holder.Load()
-	req := kmsg.NewPtrFetchRequest()
-	req.SetVersion(fetchVersion)
-	req.ClusterID = &u.cfg.ClusterID
-	req.ReplicaState.ID = u.cfg.NodeID
+	req := u.fetchRequest(img.Offset(), img.Epoch())
 	wait := fetchWaitMax
 	select {
 	case <-u.caughtUp:
@@ -78,32 +80,57 @@ func (u *Uplink) fetchOnce(l **link) error {
 		wait = catchUpWaitMax
 		metarecord.SetAll(req)
 	}
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(wait.Milliseconds()), 1, fetchBytesMax
-	rt := kmsg.NewFetchRequestTopic()
-	rt.TopicID = kafka.MetadataTopicUUID
-	rp := kmsg.NewFetchRequestTopicPartition()
-	rp.FetchOffset, rp.LastFetchedEpoch = img.Offset()+1, max(img.Epoch(), 0)
-	rp.PartitionMaxBytes, rp.ReplicaDirectoryID = fetchBytesMax, u.cfg.MetadataDirectory
-	rp.CurrentLeaderEpoch = -1
-	rt.Partitions = append(rt.Partitions, rp)
-	req.Topics = append(req.Topics, rt)
-
+	req.MaxWaitMillis = int32(wait.Milliseconds())
 	next, resp, err := u.call(*l, req, fetchWaitMax+requestTimeout)
 	*l = next
 	if err != nil {
 		return err
 	}
-	fetched, ok := resp.(*kmsg.FetchResponse)
-	if !ok {
-		return fmt.Errorf("fetch metadata: unexpected response type %T", resp)
-	}
-	if err := wireError("fetch metadata", fetched.ErrorCode); err != nil {
+	p, err := fetchedPartition(resp)
+	if err != nil {
 		return err
 	}
-	if len(fetched.Topics) != 1 || len(fetched.Topics[0].Partitions) != 1 {
-		return errors.New("fetch metadata: the response has no partition")
+	return u.take(l, p)
+}
+
+// fetchRequest returns a request for the records that follow an offset, which has the given epoch. It does not wait.
+func (u *Uplink) fetchRequest(last int64, lastEpoch int32) *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.SetVersion(fetchVersion)
+	req.ClusterID = &u.cfg.ClusterID
+	req.ReplicaState.ID = u.cfg.NodeID
+	req.MinBytes, req.MaxBytes = 1, fetchBytesMax
+	rt := kmsg.NewFetchRequestTopic()
+	rt.TopicID = kafka.MetadataTopicUUID
+	rp := kmsg.NewFetchRequestTopicPartition()
+	rp.FetchOffset, rp.LastFetchedEpoch = last+1, max(lastEpoch, 0)
+	rp.PartitionMaxBytes, rp.ReplicaDirectoryID = fetchBytesMax, u.cfg.MetadataDirectory
+	rp.CurrentLeaderEpoch = -1
+	rt.Partitions = append(rt.Partitions, rp)
+	req.Topics = append(req.Topics, rt)
+	return req
+}
+
+// fetchedPartition returns the only partition of a Fetch response.
+func fetchedPartition(resp kmsg.Response) (*kmsg.FetchResponseTopicPartition, error) {
+	fetched, ok := resp.(*kmsg.FetchResponse)
+	if !ok {
+		return nil, fmt.Errorf("fetch metadata: unexpected response type %T", resp)
 	}
-	return u.take(l, &fetched.Topics[0].Partitions[0])
+	if err := wireError("fetch metadata", fetched.ErrorCode); err != nil {
+		return nil, err
+	}
+	if len(fetched.Topics) != 1 || len(fetched.Topics[0].Partitions) != 1 {
+		return nil, errors.New("fetch metadata: the response has no partition")
+	}
+	return &fetched.Topics[0].Partitions[0], nil
+}
+
+// divergence returns the failure of a node whose published image is not part of the cluster's log.
+func (u *Uplink) divergence(p *kmsg.FetchResponseTopicPartition) error {
+	img := u.cfg.Holder.Load()
+	return fatalError{fmt.Errorf("local metadata up to offset %d of epoch %d diverges from the cluster's at offset %d of epoch %d",
+		img.Offset(), img.Epoch(), p.DivergingEpoch.EndOffset, p.DivergingEpoch.Epoch)}
 }
 
 // take applies the response's records, or the snapshot that it refers to, to the published image.
@@ -118,9 +145,7 @@ func (u *Uplink) take(l **link, p *kmsg.FetchResponseTopicPartition) error {
 		return u.fetchSnapshot(l, raftmeta.SnapshotID{EndOffset: p.SnapshotID.EndOffset, Epoch: p.SnapshotID.Epoch})
 	}
 	if p.DivergingEpoch.Epoch >= 0 && p.DivergingEpoch.EndOffset >= 0 {
-		img := u.cfg.Holder.Load()
-		return fatalError{fmt.Errorf("local metadata up to offset %d of epoch %d diverges from the cluster's at offset %d of epoch %d",
-			img.Offset(), img.Epoch(), p.DivergingEpoch.EndOffset, p.DivergingEpoch.Epoch)}
+		return u.divergence(p)
 	}
 	codecs := metarecord.NewCodecs()
 	for rest := p.RecordBatches; len(rest) > 0; {
@@ -144,9 +169,16 @@ func (u *Uplink) take(l **link, p *kmsg.FetchResponseTopicPartition) error {
 			u.target.wrong((*l).endpoint)
 		}
 	case u.cfg.Holder.Load().Offset()+1 >= p.HighWatermark:
-		u.caughtUpOnce.Do(func() { u.caughtUpWith = p.CurrentLeader.LeaderID; close(u.caughtUp) })
+		u.setCaughtUp(p.CurrentLeader.LeaderID)
 	}
 	return nil
+}
+
+func (u *Uplink) setCaughtUp(controller int32) {
+	u.caughtUpOnce.Do(func() {
+		u.caughtUpWith = controller
+		close(u.caughtUp)
+	})
 }
 
 // CaughtUp returns a channel that is closed once the published image contains everything that was
@@ -170,6 +202,9 @@ func (u *Uplink) fetchSnapshot(l **link, id raftmeta.SnapshotID) error {
 		rp := kmsg.NewFetchSnapshotRequestTopicPartition()
 		rp.SnapshotID.EndOffset, rp.SnapshotID.Epoch = id.EndOffset, id.Epoch
 		rp.Position, rp.CurrentLeaderEpoch = int64(len(file)), -1
+		if u.cfg.Mixed {
+			req.ReplicaID, rp.CurrentLeaderEpoch = noReplica, u.quorumEpoch.Load()
+		}
 		rt.Partitions = append(rt.Partitions, rp)
 		req.Topics = append(req.Topics, rt)
 		next, resp, err := u.call(*l, req, requestTimeout)
@@ -185,6 +220,9 @@ func (u *Uplink) fetchSnapshot(l **link, id raftmeta.SnapshotID) error {
 		if int64(len(file)) >= piece.Size {
 			break
 		}
+	}
+	if u.cfg.Mixed {
+		return u.publishKRaft(id, file)
 	}
 	img, _, err := raftmeta.LoadCheckpoint(u.cfg.ClusterID, id, file)
 	if err != nil {

@@ -59,6 +59,9 @@ func (u *Uplink) Confirmed(timeout time.Duration) (int64, error) {
 }
 
 func (u *Uplink) committed(req *kmsg.DescribeQuorumRequest, timeout time.Duration) (int64, error) {
+	if u.cfg.Mixed {
+		return u.committedKRaft(timeout)
+	}
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic = kafka.MetadataTopicName
 	topic.Partitions = append(topic.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())

@@ -30,6 +30,9 @@ func (u *Uplink) session() {
 	timer := u.cfg.Clock.NewTimer(0)
 	defer timer.Stop()
 	loops := map[string]*heartbeatControl{}
+	if u.cfg.Mixed {
+		u.start(func() { u.heartbeatLoop(activeKey, nil, nil) })
+	}
 	var b backoff
 	for {
 		hurries := u.state.hurries()
@@ -49,7 +52,9 @@ func (u *Uplink) session() {
 			b = backoff{}
 			u.state.hurry()
 		}
-		u.syncHeartbeatLoops(loops)
+		if !u.cfg.Mixed {
+			u.syncHeartbeatLoops(loops)
+		}
 		u.watchClock()
 		select {
 		case <-u.stop:
@@ -88,6 +93,9 @@ func (u *Uplink) register(l **link) error {
 	if u.cfg.Proof != nil {
 		proof := u.cfg.Proof()
 		proof.SetOn(req)
+	}
+	if u.cfg.PreviousEpoch != nil {
+		req.PreviousBrokerEpoch = u.cfg.PreviousEpoch()
 	}
 	next, resp, err := u.call(*l, req, requestTimeout)
 	*l = next
@@ -230,6 +238,9 @@ const sessionBeats = 6
 func (u *Uplink) beat(a *heartbeatTarget) error {
 	if u.BrokerEpoch() < 0 {
 		return nil
+	}
+	if u.cfg.Mixed {
+		return u.beatKRaft(a)
 	}
 	if a.link == nil {
 		controllers := u.cfg.Controllers()

@@ -30,6 +30,8 @@ type Uplink struct {
 	wall   *middle.Watch // compares this node's wall clock with the cluster's
 	ids    idBlocks
 
+	quorumEpoch atomic.Int32 // the latest known epoch of Kafka's controllers
+
 	caughtUp     chan struct{} // see CaughtUp
 	caughtUpOnce sync.Once
 	caughtUpWith int32 // set before caughtUp is closed
@@ -231,6 +233,9 @@ func (u *Uplink) call(l *link, req kmsg.Request, timeout time.Duration) (*link, 
 		u.target.wrong(l.endpoint)
 		u.hangUp(l)
 		return nil, nil, err
+	}
+	if f, ok := resp.(*kmsg.FetchResponse); ok && u.cfg.Mixed {
+		u.followLeader(l.endpoint, f)
 	}
 	if notController(resp) {
 		u.target.wrong(l.endpoint)

@@ -56,6 +56,8 @@ type Report struct {
 	NodeID    int32  `json:"nodeId"`
 	// Unchanged is set if an earlier run has completed the conversion.
 	Unchanged bool `json:"unchanged"`
+	// ModeOnly is set if the import changes only the kind of controllers that a Moldau broker follows.
+	ModeOnly bool `json:"modeOnly,omitempty"`
 	// Replicas and Bytes describe the node's logs. Gaps is the number of offset gaps between their
 	// batches. Only an import sets these fields.
 	Replicas int   `json:"replicas"`
@@ -170,6 +172,14 @@ func (c *conversion) lock() (used string, err error) {
 		c.locks = append(c.locks, lock)
 	}
 	return "", nil
+}
+
+// inUse returns the error for a directory that a process has locked.
+func (c *conversion) inUse(dir string) error {
+	if c.Settings.Mixed || c.isMixed() {
+		return fmt.Errorf("%s is in use by a running node: stop this broker", dir)
+	}
+	return fmt.Errorf("%s is in use by a running node: stop all nodes of the cluster", dir)
 }
 
 // finish releases the locks and returns the result of the conversion.

@@ -42,7 +42,7 @@ func (ex *exporter) open() error {
 	}
 	used, err := ex.lock()
 	if used != "" {
-		return fmt.Errorf("%s is in use by a running node: stop all nodes of the cluster", used)
+		return ex.inUse(used)
 	} else if err != nil {
 		return err
 	}
@@ -68,6 +68,8 @@ func (ex *exporter) run() error {
 		if !ex.Check {
 			err = ex.commit(importedDir, identity.ExportingName)
 		}
+	case ex.isMixed():
+		err = ex.prepareMixed()
 	default:
 		err = ex.prepare()
 	}
@@ -133,18 +135,18 @@ func (ex *exporter) prepare() error {
 
 // checkStopped checks that the logs are complete without Moldau's journal and marks. It returns the
 // broker epoch of the last run, or -1.
-func (ex *exporter) checkStopped() (brokerEpoch int64, err error) {
+func (c *conversion) checkStopped() (brokerEpoch int64, err error) {
 	brokerEpoch = -1
-	for _, dir := range ex.logDirs() {
+	for _, dir := range c.logDirs() {
 		path := dir + "/" + seglog.CleanShutdownFile
-		found, err := exists(ex.FS, path)
+		found, err := exists(c.FS, path)
 		if err != nil {
 			return 0, err
 		} else if !found {
-			ex.report.reject("the node did not shut down cleanly in %s: start the cluster, wait until it is healthy, and stop it again", dir)
+			c.report.reject("the node did not shut down cleanly in %s: start the cluster, wait until it is healthy, and stop it again", dir)
 			continue
 		}
-		text, err := vfs.ReadFile(ex.FS, path, fileBytesMax)
+		text, err := vfs.ReadFile(c.FS, path, fileBytesMax)
 		if err != nil {
 			return 0, err
 		}

@@ -36,13 +36,16 @@ func (im *importer) run() error {
 	case err != nil:
 		return err
 	case used != "" && !im.Check:
-		return fmt.Errorf("%s is in use by a running node: stop all nodes of the cluster", used)
+		return im.inUse(used)
 	case used != "":
 		im.running = true
 		im.report.warn("the node is running, so the check covers only the files that do not change during it")
 	}
-	if err := im.checkOwner(); err != nil || im.report.Unchanged {
+	if err := im.checkOwner(); err != nil {
 		return err
+	}
+	if im.report.Unchanged {
+		return im.changeMode()
 	}
 	m, err := readKafkaMetadata(im.FS, im.metadata(raftmeta.Folder), im.report.ClusterID, im.Settings.IsController)
 	if err != nil {
@@ -50,7 +53,11 @@ func (im *importer) run() error {
 		return ErrRejected
 	}
 	im.image = m.image
-	checkMetadata(m.image, im.Settings, im.report)
+	if im.Settings.Mixed {
+		checkJoin(m.image, im.Settings, im.report)
+	} else {
+		checkMetadata(m.image, im.Settings, im.report)
+	}
 	var dirs []*logDir
 	for _, path := range im.logDirs() {
 		d, err := im.surveyDir(path)
@@ -112,6 +119,9 @@ func (im *importer) convert(dirs []*logDir) error {
 		if err := removeAll(im.FS, dir, "bootstrap.checkpoint"); err != nil {
 			return err
 		}
+	}
+	if err := im.storeMode(); err != nil {
+		return err
 	}
 	if err := im.sealMetadata(clean); err != nil {
 		return err

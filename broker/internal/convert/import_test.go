@@ -215,7 +215,7 @@ func interruptions(start *memfs.FS, convert func(vfs.FS) error, moldauSide func(
 	want := contents(whole)
 	usable := moldauSide(contents(start), want)
 	resume := func(i int, fsys *memfs.FS) error {
-		if startable(fsys) == nil {
+		if startable(fsys) == nil || startableMixed(fsys) == nil {
 			now := contents(fsys)
 			maps.DeleteFunc(now, func(name string, _ []byte) bool { return strings.Contains(name, identity.ExportingName+".new") })
 			if changed := slices.DeleteFunc(usable.diff(now), isStable); len(changed) > 0 {

@@ -77,6 +77,9 @@ func checkMetadata(img *metaimage.Image, set *config.Broker, report *Report) {
 	if img.TopicByName(shareTopic) != nil && !config.ResolveTopic(layersOf(img, set, shareTopic)).Compact {
 		report.warn("topic %s is not compacted and will grow: set cleanup.policy=compact after every share group has consumed from all of its partitions on Moldau", shareTopic)
 	}
+	if set.IsController {
+		checkBrokersStopped(img, report)
+	}
 	if set.IsController && !set.IsBroker {
 		for name := range img.Topics() {
 			if config.ResolveTopic(layersOf(img, set, name)).MinInsyncReplicas == 0 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/cluster/raftmeta"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/storage/seglog"
@@ -30,7 +31,11 @@ func (im *importer) surveyDir(path string) (*logDir, error) {
 		return nil, err
 	}
 	d := &logDir{path: path, clean: slices.ContainsFunc(infos, func(i vfs.Info) bool { return i.Name == seglog.CleanShutdownFile })}
-	if !d.clean && !im.running {
+	switch {
+	case d.clean, im.running:
+	case im.Settings.Mixed:
+		im.report.warn("Kafka did not shut down cleanly in %s: its replicas must catch up before they can lead", path)
+	default:
 		im.report.warn("Kafka did not shut down cleanly in %s: each of its partitions gets a leader when all in-sync replicas have started", path)
 	}
 	starts, points, cleaned := im.offsets(path, seglog.LogStartFile), im.offsets(path, seglog.RecoveryPointFile), im.offsets(path, seglog.CleanerFile)
@@ -102,7 +107,7 @@ func (c *conversion) offsets(dir, name string) map[seglog.PartitionName]int64 {
 // Such an entry is wrong after Kafka has used the directory.
 func isMoldauState(name string) bool {
 	name = strings.TrimSuffix(name, tmpSuffix)
-	return strings.HasPrefix(name, journalPrefix) || witness.Is(name) ||
+	return strings.HasPrefix(name, journalPrefix) || witness.Is(name) || name == identity.MixedName ||
 		slices.Contains([]string{"moldau.history", "moldau.marks", "moldau.recovery", "moldau.reserve", "moldau.restore", "moldau.restoring", obsoleteDir}, name)
 }
 

@@ -46,7 +46,7 @@ func (r Replicas) Snapshot(s *observe.Snapshot, img *metaimage.Image) {
 		}
 		s.Partitions = append(s.Partitions, observe.Partition{
 			HeldUp: status.HighWatermark - status.LastStable, OpenSeconds: open,
-			Topic: h.Topic, Partition: h.ID.Partition, Leader: status.Leader, Offline: status.Offline,
+			Topic: h.Topic, Partition: h.ID.Partition, Leader: status.Leader, Offline: status.Offline || status.Held,
 			Replicas: len(meta.Replicas), InSync: len(meta.ISR), MinInSync: meta.MinInsync(least),
 			LogStart: status.LogStart, LogEnd: status.LEO, Segments: status.Segments, Bytes: status.Bytes,
 		})

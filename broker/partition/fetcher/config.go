@@ -45,8 +45,8 @@ const (
 	clientID   = "moldau-follower"
 )
 
-// Config configures a Fetcher. All fields except WindowBytes, Memory, Relay, Throttle, ArrivalMax and Life
-// must be set.
+// Config configures a Fetcher. All fields except WindowBytes, Memory, Relay, Mixed, Throttle, ArrivalMax
+// and Life must be set.
 type Config struct {
 	NodeID  int32
 	Clock   clock.Clock
@@ -68,6 +68,8 @@ type Config struct {
 	Memory      Memory
 	// Relay receives records through the object store. If it is nil, all records use the network.
 	Relay *relay.Service
+	// Mixed is set if a leader may run Apache Kafka.
+	Mixed bool
 	// BackoffMax is replica.fetch.backoff.ms.
 	BackoffMax time.Duration
 	// Timeout is replica.socket.timeout.ms.

@@ -23,6 +23,8 @@ type link struct {
 
 	p    *peer
 	addr string
+	// kafka is set if the peer runs Apache Kafka.
+	kafka bool
 
 	// Owned by the peer goroutine.
 	up          bool

@@ -97,6 +97,7 @@ type part struct {
 	tries     int
 	report    replica.Position
 	reporting bool // in reports
+	inSession bool // a Kafka leader has it in the session
 	gone      bool
 	arrival   quota.Arrival
 	lag       atomic.Int64 // records by which the replica trails the leader's high watermark
@@ -107,6 +108,12 @@ type part struct {
 func (x *part) disarm() {
 	x.armed = false
 	x.streams = false
+}
+
+// requestable reports whether a queued replica still needs a request.
+func (x *part) requestable() bool {
+	waits := x.armed || x.awaits || x.pausing
+	return !x.gone && !waits && x.ready && !x.dir.full
 }
 
 func newPeer(f *Fetcher, id int32) *peer {
@@ -253,6 +260,7 @@ func (p *peer) connect() time.Duration {
 		return time.Hour // until an image provides an address
 	}
 	p.link = &link{p: p, addr: addr, correlation: bound.Raise[int32]("fetcher.correlation-id", 0, math.MaxInt32), sentFetch: make(map[kafka.TopicPartition]sentFetch)}
+	p.link.kafka = p.isKafka()
 	p.f.wg.Add(1)
 	go p.link.run()
 	return time.Hour
@@ -283,6 +291,7 @@ func (p *peer) hangUp() {
 	p.forgets = nil
 	for _, x := range p.parts {
 		x.disarm()
+		x.inSession = false
 		p.consider(x)
 	}
 }
@@ -349,6 +358,9 @@ func (p *peer) await(x *part) {
 		p.awaiting++
 	}
 	p.hold = p.now.Add(stragglerWait)
+	if p.link != nil && p.link.kafka {
+		p.hold = p.now.Add(busyWait)
+	}
 }
 
 // applied records that a replica has applied its response or never will.
@@ -403,7 +415,7 @@ func (imageChanged) on(p *peer) {
 	if p.link == nil {
 		p.endPoint = 0
 	}
-	if addr, ok := p.address(); p.link != nil && (!ok || addr != p.link.addr) {
+	if addr, ok := p.address(); p.link != nil && (!ok || addr != p.link.addr || p.link.kafka != p.isKafka()) {
 		p.hangUp()
 	}
 }

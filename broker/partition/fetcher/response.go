@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/partition/relay"
 	"github.com/moldau/moldau/broker/partition/relay/bundle"
 	"github.com/moldau/moldau/broker/partition/relay/receive"
@@ -249,6 +250,13 @@ func (t *responseParser) addPartition(h *shard.Handle, a replica.Answer, records
 	case a.Diverging.Epoch >= 0:
 		result.awaits = true
 	case len(records) > 0:
+		var closed []byte
+		if t.l.kafka {
+			closed = mixed.CloseGaps(records, a.Ask.Offset)
+		}
+		if closed != nil {
+			records = closed
+		}
 		batches, used, err := parse(t.batches[:0], records, a.Ask.Offset)
 		if err != nil {
 			f.corrupt.Add(1)
@@ -258,7 +266,12 @@ func (t *responseParser) addPartition(h *shard.Handle, a replica.Answer, records
 			return
 		}
 		t.batches = batches
-		a.Batches, a.Data = batches, t.slice(h.Dir(), records[:used:used])
+		a.Batches = batches
+		if closed != nil {
+			a.Data = buffer.Own(closed[:used:used])
+		} else {
+			a.Data = t.slice(h.Dir(), records[:used:used])
+		}
 		end = batches[len(batches)-1].LastOffset() + 1
 		if used < len(records) {
 			a.Step = withoutSuccessor(a.Step)

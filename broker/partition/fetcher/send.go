@@ -37,6 +37,9 @@ func (p *peer) fetch() time.Duration {
 		mark.Hit("fetcher.straggler-skipped")
 		p.endRound()
 	}
+	if l.kafka && !p.mayFetchKafka(l) {
+		return never
+	}
 	epoch := p.f.cfg.BrokerEpoch()
 	if epoch < 0 {
 		return backoffMin
@@ -44,14 +47,14 @@ func (p *peer) fetch() time.Duration {
 	if l.session == 0 {
 		if len(p.due) > 0 {
 			p.forgets, l.broker = nil, epoch
-			p.send(l, p.appendFetch(l, epoch, nil), request{})
+			p.send(l, p.appendFetch(l, epoch, nil, p.f.cfg.WaitMax), request{})
 		}
 		return never
 	}
 	asks, number := make([]sentFetch, 0, len(p.due)), p.f.requests.Add(1)
 	for _, x := range p.due {
 		x.queued = false
-		if x.gone || x.armed || x.awaits || x.pausing || !x.ready || x.dir.full {
+		if !x.requestable() {
 			continue
 		}
 		x.armed = true
@@ -61,7 +64,11 @@ func (p *peer) fetch() time.Duration {
 	}
 	clear(p.due)
 	p.due = p.due[:0]
-	p.send(l, p.appendFetch(l, epoch, asks), request{asks: asks, forgets: p.forgets})
+	wait := p.f.cfg.WaitMax
+	if l.kafka {
+		wait = p.forgetUnarmed(asks)
+	}
+	p.send(l, p.appendFetch(l, epoch, asks, wait), request{asks: asks, forgets: p.forgets})
 	p.forgets = nil
 	return never
 }
@@ -90,7 +97,7 @@ func (p *peer) sendReports() {
 	}
 	clear(p.reports)
 	p.reports = p.reports[:0]
-	if len(report.Positions) > 0 {
+	if len(report.Positions) > 0 && !l.kafka {
 		p.body = report.AppendTo(appendHeader(p.body[:0], kafka.KeyDurableReport, 0, l.correlation, false))
 		l.write(p.body)
 	}
@@ -114,10 +121,10 @@ func appendHeader(dst []byte, key, version int16, correlation int32, flexible bo
 }
 
 // appendFetch encodes an incremental Fetch request with the changes to the session.
-func (p *peer) appendFetch(l *link, brokerEpoch int64, asks []sentFetch) []byte {
+func (p *peer) appendFetch(l *link, brokerEpoch int64, asks []sentFetch, wait time.Duration) []byte {
 	be := binary.BigEndian
 	b := appendHeader(p.body[:0], keyFetch, fetchVersion, l.correlation+1, true)
-	b = be.AppendUint32(b, uint32(p.f.cfg.WaitMax.Milliseconds()))
+	b = be.AppendUint32(b, uint32(wait.Milliseconds()))
 	b = be.AppendUint32(b, uint32(p.f.cfg.MinBytes))
 	b = be.AppendUint32(b, uint32(bound.Of("fetcher.response-bytes", p.f.allotment().answerBytes, 512, 16384)))
 	b = append(b, 0) // isolation level

@@ -56,7 +56,7 @@ func TestFetchMatchesKafka(t *testing.T) {
 		{h: handle(2, 0), ask: replica.Ask{}},
 	}
 	p.forgets = []kafka.TopicPartition{handle(9, 6).ID}
-	frame := p.appendFetch(l, 99, asks)
+	frame := p.appendFetch(l, 99, asks, p.f.cfg.WaitMax)
 	header := appendHeader(nil, keyFetch, fetchVersion, 9, true)
 	if string(frame[:len(header)]) != string(header) {
 		t.Fatalf("header %x, want %x", frame[:len(header)], header)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/internal/base/waits"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
@@ -33,7 +34,8 @@ func (s *Service) cleanedOffsets(logs []repairapi.Log) []int64 {
 }
 
 // CleanedByPeers returns for each partition the lowest cleaned offset of its other replicas. It sends
-// one request to each broker. A broker that does not respond has cleaned nothing.
+// one request to each broker. A broker that does not respond has cleaned nothing. Kafka's brokers
+// cannot be asked, and rely on delete.retention.ms.
 func (s *Service) CleanedByPeers(ids []kafka.TopicPartition) []int64 {
 	lowest := make([]int64, len(ids))
 	if s == nil {
@@ -48,7 +50,8 @@ func (s *Service) CleanedByPeers(ids []kafka.TopicPartition) []int64 {
 		}
 		lowest[i] = math.MaxInt64
 		for _, peer := range p.Replicas {
-			if peer != s.cfg.NodeID {
+			isKafka := s.cfg.Mixed && mixed.IsKafka(image.Broker(peer))
+			if peer != s.cfg.NodeID && !isKafka {
 				hosted[peer] = append(hosted[peer], i)
 			}
 		}

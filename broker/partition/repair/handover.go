@@ -21,6 +21,9 @@ const handOverEvery = time.Second
 // A preferred replica that does not lead sends the request too. The controller rejects it, but learns
 // that it must not elect this replica yet.
 func (a *attempt) handOver() {
+	if a.s.cfg.Mixed { // Kafka's controller has no such request
+		return
+	}
 	if !slices.ContainsFunc(a.c.known, func(h logdir.Hole) bool { return h.To > a.v.Start }) {
 		return
 	}

@@ -35,6 +35,9 @@ const (
 
 // Config configures a Service. All fields are required.
 type Config struct {
+	// Mixed is set if Kafka's controllers manage the cluster.
+	Mixed bool
+
 	NodeID  int32
 	Clock   clock.Clock
 	Events  event.Sink

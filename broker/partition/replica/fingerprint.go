@@ -3,6 +3,7 @@ package replica
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/moldau/moldau/clock"
 )
@@ -22,6 +23,9 @@ func (r *Replica) AppendState(b []byte, now clock.Mono) []byte {
 	}
 	b = r.log.AppendState(b)
 	b = r.role.appendState(b)
+	if r.role.Mixed != nil {
+		b = append(appendIDs(b, slices.Sorted(slices.Values(r.mixed.notAhead))), bits(r.mixed.outOfRange))
+	}
 	b = appendInts(b, r.hw, r.leo, r.durable, r.startDurable, r.leaderHW, r.fetchFrom, int64(r.stream))
 	b = appendInts(b, until(r.space.resumeAt, now))
 	for i := range r.waits {

@@ -65,7 +65,11 @@ func (r *Replica) NextAsk() (Ask, bool) {
 	if !r.mayRequest() {
 		return Ask{}, false
 	}
-	return r.ask(), true
+	ask := r.ask()
+	if r.queries() {
+		ask.Offset, ask.LastEpoch = queryOffset, r.role.LeaderEpoch
+	}
+	return ask, true
 }
 
 func (r *Replica) ask() Ask {
@@ -134,6 +138,9 @@ func (r *Replica) Fetched(now Times, a Answer, ready *Ready) {
 // takeResponse acts on the response to a request. It reports whether it has applied the response's batches
 // and offsets.
 func (r *Replica) takeResponse(now Times, a Answer, ready *Ready) (applied bool) {
+	if r.role.isKafka(a.Ask.Leader) && r.takeKafkaResponse(now, &a, ready) {
+		return false
+	}
 	if !r.awaits(&a) {
 		mark.Hit("replica.stale-fetch-response")
 		a.Data.Release()

@@ -231,6 +231,8 @@ func (r *Replica) ProposalDone(now Times, d ProposalResult, ready *Ready) {
 	case d.Unanswered:
 		mark.Hit("replica.proposal-without-response")
 		s.unsure, s.retryAt = true, now.Mono.Add(ProposalRetry)
+	case d.Code == kafka.ErrNone && r.leftUnchanged(d):
+		*s = isrChange{attempt: s.attempt}
 	case d.Code == kafka.ErrNone:
 		s.begins = d.PartitionEpoch
 		// The ISR changes only with the image, which has the matching min.insync.replicas. A smaller ISR

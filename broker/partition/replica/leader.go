@@ -30,11 +30,17 @@ func (r *Replica) FollowerFetch(now Times, p Position, f Fetch, ready *Ready) (a
 		defer r.auditStep(r.view(ready), 0, ready)
 		defer r.auditFollowerFetch(p, f, &answer)
 	}
+	if r.state == roleElected && r.held() {
+		r.compareLogs(now, &p, &f, ready)
+	}
 	if code := r.checkFollower(&p); code != kafka.ErrNone {
 		return fetchError(code)
 	}
 	if r.mustDiscardLog(p.Broker, f.LastFetchedEpoch) {
 		return r.discardLog(f.LastFetchedEpoch)
+	}
+	if r.role.isKafka(p.Broker) {
+		return r.kafkaFetch(now, p, f, ready)
 	}
 	p.LEO = f.Offset
 	p.LastEpoch = f.LastFetchedEpoch

@@ -27,6 +27,7 @@ type Replica struct {
 	requests
 
 	deleted []deletion // segment deletions that may not have been executed yet
+	mixed   mixedState
 	flushes flushState
 	space   spaceState
 	timers  timers
@@ -126,7 +127,7 @@ func (r *Replica) Producers() seglog.ProducerCopy { return r.log.Producers().Cop
 func (r *Replica) Status() Status {
 	awaited, awaitedSince := r.awaited()
 	return Status{
-		Awaited: awaited, AwaitedSince: awaitedSince,
+		Awaited: awaited, AwaitedSince: awaitedSince, Held: r.state == roleElected && r.held(),
 		Leader: r.leading(), LeaderEpoch: r.role.LeaderEpoch, PartitionEpoch: r.role.PartitionEpoch,
 		LocalStart: r.log.LogStart(), UploadedTo: r.uploadedTo(), RemoteBytes: r.remoteBytes(), CatchUpBytes: r.catchUpBytes(), CatchUpSince: r.catchUpSince(),
 		LogStart: r.logStart(), HighWatermark: r.hw, LastStable: r.lastStable(), Durable: r.committable(),

@@ -27,6 +27,9 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	if newEpoch && r.mayMissRemovals(&role) { // removing a replica also starts a leader epoch
 		r.outdated = true
 	}
+	if newEpoch {
+		r.mixed = mixedState{}
+	}
 	r.rootChanged(&role, ready)
 	r.role = role.clone()
 	if role.Recovering {
@@ -45,7 +48,7 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 		ready.Advanced = true // a restart that waits for space depends on Electable
 	}
 	r.takeRole(now, newEpoch, ready)
-	if r.inISR(r.cfg.NodeID) && !slices.Contains(r.role.Doubted, r.cfg.NodeID) {
+	if r.inISR(r.cfg.NodeID) && !slices.Contains(r.role.Doubted, r.cfg.NodeID) && !r.held() {
 		r.history = history{standing: seglog.Intact, start: startVerified} // added to the ISR, or elected
 	}
 	r.rewind(now, ready)
@@ -137,6 +140,12 @@ func (r *Replica) mayLead(newEpoch bool, ready *Ready) bool {
 	}
 	// Deleted records must not return, even after an unclean election (P4).
 	if _, missed := r.missedDeletion(); missed {
+		return false
+	}
+	if (newEpoch || !r.leading()) && r.held() {
+		if newEpoch {
+			ready.Events = append(ready.Events, LeadershipHeld{Source: r.source(), Awaited: r.unproven()})
+		}
 		return false
 	}
 	// Uploaded records survive even an unclean election, so their offsets are taken (rule T3).

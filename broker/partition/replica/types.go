@@ -133,6 +133,8 @@ type Role struct {
 	Root   *metarecord.Root
 	// Mirror is nil unless the topic is or was a mirror topic.
 	Mirror *MirrorRole
+	// Mixed is nil unless Kafka's controllers manage the cluster. It is never modified.
+	Mixed *MixedRole
 }
 
 // NoEpoch is the leader epoch of a request that does not specify one.
@@ -346,6 +348,7 @@ type Status struct {
 	OldestOpen     int64 // when the oldest open transaction began, ms; -1 for none
 	Waiting        int   // requests that wait for an ack
 	Offline        bool
+	Held           bool // elected, but must not lead (rule K3)
 	Full           bool // appends are rejected until the disk has space
 	Standing       seglog.Standing
 	LocalStart     int64 // the first offset on disk; above LogStart only if the partition is tiered

@@ -21,6 +21,8 @@ type TopicConfig struct {
 	Replica  replica.Config // all fields except ID, Topic and NodeID
 	Options  logdir.Options
 	Settings Settings
+	// AcceptsLoss is unclean.leader.election.enable.
+	AcceptsLoss bool
 }
 
 // Config configures a Manager. All fields must be set unless their comments allow otherwise.
@@ -76,6 +78,10 @@ type Config struct {
 	MoveRate func() int64
 	// MoveThreads is the number of replicas that are copied concurrently, or 0 for one per directory.
 	MoveThreads int
+	// Mixed is set if Kafka's controllers manage the cluster.
+	Mixed bool
+	// OfflineAtStart is set if a configured log directory is missing from Dirs.
+	OfflineAtStart bool
 	// Probe lets a simulator observe the replicas. It is nil in production.
 	Probe probe.Open
 	// Life cancels all waits when the node terminates. If it is nil, waits are never canceled.

@@ -28,6 +28,9 @@ func (m *Manager) openAll(img *metaimage.Image, ids []kafka.TopicPartition) {
 			configs[id.Topic] = cfg
 		}
 		assigned := img.Partition(id).DirectoryOf(m.cfg.NodeID)
+		if m.isReplaced(assigned) {
+			assigned = kafka.DirUnassigned
+		}
 		dir := m.cfg.Directory(assigned)
 		if r, ok := m.found(topic.Name, id, assigned, dir); ok && r.dir == dir {
 			m.adopt(img, r, cfg)

@@ -34,6 +34,9 @@ func (m *Manager) role(img *metaimage.Image, topic string, p *metaimage.Partitio
 	for _, d := range p.Doubtful {
 		r.Doubted = append(r.Doubted, d.BrokerID)
 	}
+	if m.cfg.Mixed {
+		adaptToKafka(&r, img, new(m.topic(img, topic)))
+	}
 	return r
 }
 
@@ -71,6 +74,7 @@ func (m *Manager) applyBrokers(img *metaimage.Image, d *metaimage.Delta) {
 // replica leads or is in the ISR, without a mark (rule S5). That also ends the first copy of a log.
 func (m *Manager) liftStanding(h *Handle, p *metaimage.Partition) {
 	_, doubted := p.DoubtOf(m.cfg.NodeID)
+	doubted = doubted || (m.cfg.Mixed && p.Recovery == metaimage.Recovering) // the replica may be held (rule K3)
 	if h.standing == seglog.Intact && !h.copying || doubted || p.Leader != m.cfg.NodeID && !p.InISR(m.cfg.NodeID) {
 		return
 	}

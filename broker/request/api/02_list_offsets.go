@@ -19,7 +19,7 @@ import (
 //     offset that is not uploaded (-6).
 //   - The timeout of v10 applies to searches in the object store, which run concurrently.
 //   - Group coordinators add a Moldau-specific tagged field; see firstRecords.
-func (h *Handler) listOffsets(_ *server.Request, r *kmsg.ListOffsetsRequest) kmsg.Response {
+func (h *Handler) listOffsets(req *server.Request, r *kmsg.ListOffsetsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListOffsetsResponse()
 	img := h.cfg.Manager.Image()
 	type pending struct {
@@ -64,7 +64,8 @@ func (h *Handler) listOffsets(_ *server.Request, r *kmsg.ListOffsetsRequest) kms
 			}
 			q := &shard.Query{Handle: hd, Kind: shard.QueryOffset, ListOffset: replica.ListOffset{
 				Timestamp: p.Timestamp, CurrentLeaderEpoch: epoch,
-				ReadCommitted: r.Version >= 2 && r.IsolationLevel == 1, Debug: r.ReplicaID == -2,
+				ReadCommitted: r.Version >= 2 && r.IsolationLevel == 1, Debug: r.ReplicaID == -2 ||
+					h.listsLogEnd(req, r),
 			}}
 			q.Start()
 			from := recordsWanted(&p, left)

@@ -127,7 +127,9 @@ func (t *ruleTable) addFeatures(r *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersio
 		sf.Name, sf.MinVersion, sf.MaxVersion = f.name, f.min, f.max
 		resp.SupportedFeatures = append(resp.SupportedFeatures, sf)
 	}
-	metarecord.SetLevel(r, resp, int16(img.Level()))
+	if !t.mixed { // a Kafka cluster has no level
+		metarecord.SetLevel(r, resp, int16(img.Level()))
+	}
 	if _, asked := metarecord.Level(resp); asked { // Kafka's tools list only Kafka's features
 		resp.SupportedFeatures = append(resp.SupportedFeatures,
 			kmsg.ApiVersionsResponseSupportedFeature{Name: metaimage.FeatureLevels, MaxVersion: int16(metaimage.LevelNewest)})

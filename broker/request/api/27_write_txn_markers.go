@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/partition/shard"
@@ -133,6 +134,9 @@ func (w *markerWrites) wait() bool {
 	for _, one := range w.pending {
 		select {
 		case code := <-one.done:
+			if w.h.cfg.Settings.Mixed {
+				code = mixed.MarkerCode(code)
+			}
 			one.out.ErrorCode = int16(code)
 		case <-w.gone:
 			return false

@@ -52,6 +52,9 @@ func (h *Handler) internalTopic(name string) kmsg.CreateTopicsRequestTopic {
 	t.NumPartitions, t.ReplicationFactor = -1, -1
 	k := h.cfg.Coordinators.Of(name)
 	if k == nil {
+		if h.cfg.Settings.Mixed {
+			setKafkaDefaults(&t, h.cfg.Settings)
+		}
 		return t
 	}
 	t.NumPartitions = k.Partitions

@@ -57,6 +57,8 @@ type followerConn struct {
 	listed  []int // indices of the session's partitions with an update
 	// pollAt is when the marks are read for the high watermarks that follow streamed records, or 0.
 	pollAt clock.Mono
+	// standard reports that the follower may run Apache Kafka.
+	standard bool
 	// crossesRack reports that the follower is in another rack. sender is nil until it offers to use the store.
 	crossesRack bool
 	sender      *relay.Sender
@@ -163,6 +165,9 @@ func (f *followerFetch) Await() (server.Body, bool) {
 		return nil, false
 	}
 	complete := c.read(&f.req)
+	if c.standard && f.req.IsFull() {
+		c.listAll()
+	}
 	// After an incomplete response, the follower's next request covers all partitions that need one.
 	f.more = complete && c.session.AcceptsStreams() && !c.superseded() && c.h.cfg.Clock.Mono() < f.deadline
 	if !f.more {
@@ -174,7 +179,13 @@ func (f *followerFetch) Await() (server.Body, bool) {
 // begin applies the request to the session, and starts its wait.
 func (f *followerFetch) begin() kafka.ErrorCode {
 	c, r := f.c, &f.req
-	code := c.session.Begin(&r.Request, r.replica, r.replicaEpoch)
+	var code kafka.ErrorCode
+	c.standard = c.h.needsStandardSession(r)
+	if c.standard {
+		code = c.session.BeginStandard(&r.Request)
+	} else {
+		code = c.session.Begin(&r.Request, r.replica, r.replicaEpoch)
+	}
 	if code == kafka.ErrNone {
 		c.session.Update(&r.Request)
 		c.choosePath(r)

@@ -197,6 +197,9 @@ func (c *followerConn) readRecords(fp *fetchPartition, p *fetchsession.FollowerP
 		fp.handle.Verify(fp.plan(budget))
 	}
 	sent := c.refer(fp, p) || fp.read(budget)
+	if sent && c.standard {
+		fp.startAtFetchOffset()
+	}
 	if sent && c.h.cfg.Throttle != nil {
 		bytes, _ := fp.records()
 		c.h.cfg.Throttle.Took(p.ID, follower, int(bytes))

@@ -195,6 +195,7 @@ func New(cfg Config) *Handler {
 		creating: make(map[*coord.Kind]chan string), wanted: newWantedTopics(),
 		confirmations: confirmations{wake: make(chan struct{}, 1)},
 	}
+	h.rules.mixed = cfg.Settings.Mixed
 	h.fetchMemory.SetSize(cfg.RecordBytes)
 	h.shares = newShares(h)
 	for _, k := range cfg.Coordinators {
@@ -336,7 +337,8 @@ func forwarded() serveFunc { return on((*Handler).forwardFor) }
 func (h *Handler) forwardFor(req *server.Request, r kmsg.Request) kmsg.Response {
 	defer req.Waited(req.Now())
 	img := h.cfg.Manager.Image()
-	wanted := h.cfg.Access.Enabled() || h.quotas.LimitsOf(img).Mutations() || changesToken(r.Key())
+	wanted := h.cfg.Settings.Mixed || h.cfg.Access.Enabled() || h.quotas.LimitsOf(img).Mutations() ||
+		changesToken(r.Key())
 	if !wanted {
 		return h.forward(r)
 	}

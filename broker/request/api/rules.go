@@ -179,6 +179,8 @@ type ruleTable struct {
 	byKey  [kmsg.MaxKey + 1]*rule
 	served [kmsg.MaxKey + 1]versions
 	keys   []int16
+	// mixed is set if Kafka's controllers manage the cluster.
+	mixed bool
 }
 
 // brokerRules returns the rules of a broker listener.

@@ -12,15 +12,25 @@ import (
 )
 
 // threadErrors maps a broker resource name to an error message if the update would change one of
-// this broker's thread counts by too much.
+// this broker's thread counts by too much. In a mixed cluster, it also has the errors of checkForKafka.
 type threadErrors map[string]string
 
 // check validates the update of one resource, if it is this broker or the cluster-wide default.
 func (j threadErrors) check(h *Handler, kind kmsg.ConfigResourceType, name string, change config.Change) {
-	if kind != kmsg.ConfigResourceTypeBroker || name != "" && name != strconv.Itoa(int(h.cfg.NodeID)) {
+	if kind != kmsg.ConfigResourceTypeBroker {
 		return
 	}
 	change.All = name == ""
+	applies := change.All || name == strconv.Itoa(int(h.cfg.NodeID))
+	if h.cfg.Settings.Mixed {
+		if err := checkForKafka(change, applies); err != nil {
+			j[name] = err.Error()
+			return
+		}
+	}
+	if !applies {
+		return
+	}
 	if err := config.ValidateThreads(h.cfg.Layers(h.cfg.Manager.Image(), ""), change); err != nil {
 		j[name] = err.Error()
 	}

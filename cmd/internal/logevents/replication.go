@@ -212,6 +212,19 @@ func replicationEvents() []Event {
 				"`moldau doctor` to find the slow replica. Use `acks=all` for records that must not be lost.",
 		},
 		{
+			Name:  "leadership-held",
+			Level: "ERROR",
+			Meaning: "In a Kafka cluster, the controller has elected this replica uncleanly. It serves nothing, " +
+				"because other replicas may have records that it has lost.",
+			Attrs: []Attr{
+				{Key: "topic"}, {Key: "partition"},
+				{"awaited", "the brokers that have not shown a shorter or equal log"},
+				{"ahead", "the brokers that are known to have more records"},
+				{"repair", "the remedy"},
+			},
+			Action: "See [Held leadership](../how-to/replace-kafka-brokers.md#held-leadership).",
+		},
+		{
 			Name:    "isr-refused",
 			Level:   "INFO",
 			Meaning: "The controller rejected an ISR change.",

@@ -44,7 +44,8 @@ func (c *Client) Finalize(ctx context.Context, opts FinalizeOptions) (Finalizati
 		return Finalization{}, err
 	}
 	if state.Level == nil {
-		return Finalization{}, errors.New("the broker reports no cluster level: it runs Apache Kafka or Moldau 0.1.0")
+		return Finalization{}, errors.New("the broker reports no cluster level: " +
+			"it runs Apache Kafka or Moldau 0.1.0, or Kafka's controllers still manage it")
 	}
 	newest := int16(clusterlevel.Newest)
 	if !state.Allows(clusterlevel.Version05) { // no broker of this version serves clients at such a level

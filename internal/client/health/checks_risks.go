@@ -129,6 +129,9 @@ func settingsDiffer(e *evaluation) {
 	}
 	all := map[string][]setting{}
 	for _, b := range e.Brokers {
+		if e.RunsKafka(b.ID) { // its defaults differ
+			continue
+		}
 		for name, value := range b.Configs { //det:ok fills a map
 			if !describesHost(name) {
 				all[name] = append(all[name], setting{b.ID, b.release(), value})

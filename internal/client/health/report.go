@@ -77,7 +77,7 @@ func checks() []check {
 	return slices.Concat(
 		clusterChecks(), progressChecks(), hostChecks(), storageChecks(), waitChecks(), credentialChecks(),
 		clientChecks(), schemaChecks(), serviceChecks(), maskChecks(), connectChecks(), sqlChecks(), mirrorChecks(),
-		tableChecks(), balancerChecks(), upgradeChecks(), riskChecks(),
+		tableChecks(), balancerChecks(), upgradeChecks(), mixedChecks(), riskChecks(),
 	)
 }
 

@@ -31,6 +31,17 @@ type Host struct {
 	Behind []int32 `json:"behind,omitempty"`
 	// Stalls is omitted for Request.HostOnly.
 	Stalls []Stall `json:"stalls,omitempty"`
+	// Mixed is nil unless Kafka's controllers manage the broker.
+	Mixed *Mixed `json:"mixed,omitempty"`
+}
+
+// Mixed is the report of a broker in an Apache Kafka cluster.
+type Mixed struct {
+	// Brokers is the number of registered brokers, and KafkaBrokers lists those that run Apache Kafka.
+	Brokers      int     `json:"brokers"`
+	KafkaBrokers []int32 `json:"kafkaBrokers,omitempty"`
+	// Held lists the topics in which the broker was elected uncleanly, and does not lead yet.
+	Held []string `json:"held,omitempty"`
 }
 
 // StallLimit is the time without a commit after which a leader or a controller counts as stalled. It exceeds

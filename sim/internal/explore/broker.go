@@ -277,6 +277,7 @@ func (w *World) loses() bool { return w.Unclean || w.Durability == kafka.Durabil
 // apply applies a role from the metadata. If the role assigns no replica to this broker, apply
 // deletes the log. The new state machine starts with an empty log and is idle.
 func (b *broker) apply(w *World, i int, role replica.Role) {
+	role.Mixed = w.mixedRole(idOf(i))
 	b.role = &role
 	if role.Leader != idOf(i) {
 		b.silent = 0
@@ -312,7 +313,11 @@ func (w *World) restart(c *control, i int, b *broker) *control {
 		b.apply(w, i, *b.known)
 		return c
 	}
-	c = w.register(c, i, &b.disk, proof)
+	if w.Mixed {
+		c = w.kafkaRegister(c, i, e.Clean, &proof)
+	} else {
+		c = w.register(c, i, &b.disk, proof)
+	}
 	b.epoch = c.broker(i).BrokerEpoch
 	b.apply(w, i, w.relevantRole(c.role(b.epoch), idOf(i)))
 	return w.heartbeat(c, i, false)

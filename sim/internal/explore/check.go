@@ -9,6 +9,7 @@ import (
 // controlInfo caches the properties of the metadata that the search needs.
 type controlInfo struct {
 	leader  int8            // -1 for none
+	mayHold bool            // Kafka's controller has elected the leader uncleanly
 	epochs  [Brokers]uint8  // broker epochs
 	members uint8           // a bit for each member of the ISR or ELR
 	fenced  uint8           // a bit for each fenced broker
@@ -16,7 +17,7 @@ type controlInfo struct {
 }
 
 func (x *worker) controlInfoOf(c *control) controlInfo {
-	r := controlInfo{leader: -1}
+	r := controlInfo{leader: -1, mayHold: x.w.Mixed && c.part.Recovery == metaimage.Recovering}
 	if c.part.Leader != metaimage.NoLeader {
 		r.leader = int8(c.part.Leader - 1)
 	}
@@ -115,7 +116,7 @@ func (x *worker) check(s *state) (violation string) {
 		return ""
 	}
 	b := &x.brokerInfos[s.brokers[r.leader]]
-	if b.epoch == 0 || b.epoch != r.epochs[r.leader] {
+	if b.epoch == 0 || b.epoch != r.epochs[r.leader] || (r.mayHold && !b.leads) {
 		return ""
 	}
 	at := x.recall(&x.leads, s.past, b.view)
@@ -157,6 +158,9 @@ func (x *worker) ruling(from, to uint32) (r ruling) {
 		r.elects = of(spentElections)
 	}
 	r.undoes = after.Recovery == metaimage.Recovering && after.LeaderEpoch > before.LeaderEpoch
+	if r.undoes && x.w.Mixed && !x.w.Unclean {
+		r.undoes, r.whole = false, 0 // the replica must not lead without committed records (rule K3)
+	}
 	return r
 }
 

@@ -208,6 +208,9 @@ func (c *control) heartbeatOf(i int) *kmsg.BrokerHeartbeatRequest {
 
 // heartbeat fences or unfences a broker.
 func (w *World) heartbeat(c *control, i int, fence bool) *control {
+	if w.Mixed {
+		return w.kafkaHeartbeat(c, i, fence)
+	}
 	req := c.heartbeatOf(i)
 	req.WantFence = fence
 	next, _ := w.decide(c, req)
@@ -235,6 +238,9 @@ func (w *World) register(c *control, i int, k *disk, proof metarecord.Proof) *co
 
 // alter sends a proposal to the controller.
 func (w *World) alter(c *control, from int, epoch int64, p *replica.Proposal) (*control, replica.ProposalResult) {
+	if w.Mixed {
+		return w.kafkaAlter(c, from, epoch, p)
+	}
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version, req.BrokerID, req.BrokerEpoch = 3, idOf(from), epoch
 	ap := kmsg.AlterPartitionRequestTopicPartition{LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, LeaderRecoveryState: metaimage.Recovering}

@@ -4,7 +4,7 @@
 // A world is one partition on three brokers. It consists of the production state machines of
 // broker/partition/replica and broker/cluster/controller, a model of a disk that loses unsynced data, and a budget
 // for each kind of fault. The search is breadth-first, so a counterexample has the fewest possible
-// steps.
+// steps. A mixed world has a model of Apache Kafka's controller instead.
 //
 // This package is not a simulation and has no runtime, sockets, files or scheduler. Package world
 // provides those. docs/replication.md lists what the model omits.

@@ -133,7 +133,7 @@ func (w *World) fill() {
 		w.Order = []int{0, 1, 2}
 	}
 	invariant.Check(w.Alters+w.Held < 8, "%d requests, %d of them late", w.Alters+w.Held, w.Held) // a late request is processed beyond the budget
-	if w.copies = slices.Min(append([]int{w.MinISR}, w.MinISRs...)); w.loses() {
+	if w.copies = slices.Min(append([]int{w.MinISR}, w.MinISRs...)); w.loses() && (!w.Mixed || w.Unclean) {
 		w.copies = 1
 	}
 	w.budgets = 0x8888888888888888

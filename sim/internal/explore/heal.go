@@ -103,6 +103,7 @@ func (x *worker) checkConverged(s *state) (violation string) {
 	}
 	leader := x.brokers.get(s.brokers[int(p.Leader)-1])
 	switch st := leader.status; {
+	case x.isHeldWithCause(s, leader):
 	case !st.Leader:
 		return fmt.Sprintf("P6: all is healed and %s does not lead", leaderName(p.Leader))
 	case st.HighWatermark != st.LEO || st.LEO != leader.disk.end():

@@ -84,7 +84,10 @@ func (b *broker) finish(w *World, kind stepKind) bool {
 // ended takes a step that ends a process and determines what remains on its disk.
 func (x *worker) ended(s state, by step) (state, outcome) {
 	w, i := x.w, by.broker()
-	if by.kind() == stepRot || by.kind() == stepReplace {
+	// In a Kafka cluster, records without a sync must also survive unless all their copies are lost.
+	losesUnsynced := w.Mixed && w.loses() && by.kind() == stepCrash &&
+		by.number()/2 < len(x.brokers.get(s.brokers[i]).disk.log)
+	if by.kind() == stepRot || by.kind() == stepReplace || losesUnsynced {
 		s.spent = s.spent.lose(i)
 	}
 	return x.one(s, by, func(b *broker) bool {

@@ -20,6 +20,10 @@ type World struct {
 	MinISR     int
 	Durability kafka.Durability
 	Unclean    bool // unclean.leader.election.enable
+	// Mixed replaces the controller with a model of Apache Kafka's.
+	Mixed bool
+	// KafkaPeers makes each replica of a mixed world treat the others as Kafka's brokers.
+	KafkaPeers bool
 
 	// The budgets give the number of times that each event may happen in one history, at most 6.
 	Appends   int

@@ -26,6 +26,8 @@ func Small() []World {
 		{Name: "small: unclean", Unclean: true, Appends: 1, Fences: 2, Elections: 3},
 		{Name: "small: half broken", ISR: abc(), Appends: 1, Reported: 1, Elections: 1, Alters: 1},
 		{Name: "small: a stream", Order: []int{0, 1}, Streams: true, SlowWrites: true, Reports: true, Appends: 2, Held: 1, Failures: 1},
+		{Name: "small: Kafka's controller", Mixed: true, Durability: kafka.DurabilityOS, Appends: 1, Crashes: 2,
+			Elections: 2, Alters: 1},
 		joining(),
 	}
 }
@@ -81,6 +83,13 @@ func Large() []World {
 		{Name: "streams and full disks", Order: []int{0, 1}, Streams: true, SlowWrites: true, Reports: true, Appends: 3, Held: 1, Failures: 2},
 		{Name: "streams and elections", Order: []int{0, 1}, MinISR: 1, Streams: true, SlowWrites: true, Reports: true, Appends: 2, Held: 1, Crashes: 1,
 			Elections: 2, Alters: 1},
+		{Name: "Kafka's controller, another disk", Mixed: true, Appends: 1, Crashes: 2, Replaced: 1, Elections: 2,
+			Alters: 1},
+		{Name: "Kafka's controller and brokers", Mixed: true, KafkaPeers: true, Durability: kafka.DurabilityOS,
+			Clean:   true,
+			Appends: 1, Crashes: 2, Elections: 2, Alters: 1},
+		{Name: "Kafka's controller, messages held back", Mixed: true, Durability: kafka.DurabilityOS,
+			Appends: 1, Lags: 1, Elections: 1, Alters: 2, Held: 1},
 		{Name: "three values", Appends: 3, Crashes: 2, Elections: 2},
 		{Name: "clean stops, os", ISR: abc(), Durability: kafka.DurabilityOS, Clean: true, Appends: 2, Crashes: 2, Elections: 3, Fences: 1},
 		{Name: "three elections, rot", Appends: 1, Crashes: 3, Elections: 3, Fences: 1, Alters: 1, Rots: 1, Torn: true},

@@ -35,6 +35,18 @@ func Server(t testing.TB) Jars {
 	return get(t, "server")
 }
 
+// Server43 fetches the jars of the oldest Kafka server whose cluster a broker can join, or skips the test.
+func Server43(t testing.TB) Jars {
+	t.Helper()
+	return get(t, "server43")
+}
+
+// LightServer is like Server for the one short test that CI runs with Kafka's server.
+func LightServer(t testing.TB) Jars {
+	t.Helper()
+	return getLight(t, "server")
+}
+
 // Server39 fetches the jars of the last Kafka 3 server, or skips the test.
 func Server39(t testing.TB) Jars {
 	t.Helper()

@@ -37,6 +37,7 @@ type Follower struct {
 	held   []int      // indices of partitions that are throttled
 	heldTo clock.Mono // when to recheck the throttled partitions
 
+	standard    bool     // see BeginStandard
 	granted     bool     // see AcceptsStreams
 	streams     uint64   // the number of streams that have started
 	windows     []window // by Grant.Directory
@@ -57,6 +58,25 @@ func (s *Follower) Close() {
 
 // Begin finds the request's session or starts a new one.
 func (s *Follower) Begin(r *Request, broker int32, brokerEpoch int64) kafka.ErrorCode {
+	if r.IsFull() {
+		if code := s.all.claim(s, broker, brokerEpoch); code != kafka.ErrNone {
+			return code
+		}
+		s.standard = false
+	} else if s.standard {
+		return kafka.ErrFetchSessionIDNotFound
+	}
+	return s.begin(r)
+}
+
+// restartWait ends the shards' watches for the session, and prepares new ones.
+func (s *Follower) restartWait() {
+	s.wait.Load().End()
+	s.wait.Store(shard.NewFollowerSession())
+}
+
+// begin is the part of Begin that does not depend on the kind of the session.
+func (s *Follower) begin(r *Request) kafka.ErrorCode {
 	switch {
 	case r.IsFull():
 		id := s.id
@@ -64,9 +84,6 @@ func (s *Follower) Begin(r *Request, broker int32, brokerEpoch int64) kafka.Erro
 			var b [4]byte
 			s.all.cfg.Entropy.Read(b[:])
 			id = int32(uint32(b[0])<<24|uint32(b[1])<<16|uint32(b[2])<<8|uint32(b[3])) & 0x7fffffff
-		}
-		if code := s.all.claim(s, broker, brokerEpoch); code != kafka.ErrNone {
-			return code
 		}
 		s.id, s.epoch = id, bound.Raise[int32]("session.follower-epoch", 1, math.MaxInt32)
 		s.byKey, s.parts, s.free, s.unread, s.held = make(map[kafka.TopicPartition]int), nil, nil, nil, nil

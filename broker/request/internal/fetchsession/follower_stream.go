@@ -92,6 +92,10 @@ func (s *Follower) Respond(at int, sent Sent, bytes int64) (step replica.StreamS
 		mark.Hit("session.stream-started")
 		return replica.StreamFirst, false
 	}
+	if s.standard {
+		s.Postpone(at)
+		return replica.StreamNone, true
+	}
 	if !streamed {
 		p.suspend()
 		return replica.StreamNone, true

@@ -91,8 +91,7 @@ func (f *Followers) replace(c *Follower, broker int32, epoch int64) (before *Fol
 		before = old.conn
 		before.wait.Load().End()
 	}
-	c.wait.Load().End()
-	c.wait.Store(shard.NewFollowerSession())
+	c.restartWait()
 	c.claimed, c.broker = true, broker
 	f.byBroker[broker] = followed{conn: c, epoch: epoch}
 	return before, kafka.ErrNone

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/cli/start"
 	"github.com/moldau/moldau/disk/object/storeurl"
@@ -42,6 +43,7 @@ func (o *options) add(c *cobra.Command) {
 // ImportCommand returns the import command.
 func ImportCommand(a *clikit.App) *cobra.Command {
 	var o options
+	var mixed bool
 	c := &cobra.Command{
 		Use: "import", Short: "Convert the data directories of a stopped Apache Kafka node", Args: cobra.NoArgs,
 		Long: `Convert the data directories of a stopped Apache Kafka node in place. The cluster must use
@@ -50,16 +52,29 @@ users and ACLs are kept.
 
 Stop all nodes, run this command on each, and then start each with 'moldau start' and the
 same properties. The command changes nothing if it finds something that it cannot convert.
-If it is interrupted, run it again.`,
-		Example: "  moldau import --config server.properties --check\n  moldau import --config server.properties",
+If it is interrupted, run it again.
+
+With --mixed (preview), the command converts one broker of a running Kafka 4.3 or 4.4
+cluster. Only that broker must be stopped.`,
+		Example: `  moldau import --config server.properties --check
+  moldau import --config server.properties
+  moldau import --config server.properties --mixed`,
 	}
 	o.add(c)
+	c.Flags().BoolVar(&mixed, "mixed", false, "convert one broker, which stays in its Kafka cluster (preview)")
 	c.RunE = func(*cobra.Command, []string) error {
+		if mixed {
+			o.set = append(o.set, config.MixedProperty+"=true")
+		}
 		return o.run(a, "import", broker.Import, func(r *broker.ConversionReport) string {
 			size := fmt.Sprintf("%s with %s and %s", clikit.Count(r.Replicas, "replica"), clikit.Count(int(r.Bytes), "byte"), clikit.Count(r.Gaps, "offset gap"))
 			switch {
 			case r.Unchanged:
 				return "already belongs to Moldau"
+			case r.ModeOnly && o.check:
+				return "can be imported: its records need no conversion"
+			case r.ModeOnly:
+				return "is imported: its records need no conversion"
 			case o.check:
 				return "can be imported: " + size
 			}
@@ -83,6 +98,8 @@ downloads all of its records.
 
 If the cluster has several nodes, first run the command with --save-metadata on each voter.
 Collect the files in one directory, and then run the command with --metadata on each node.
+
+A broker in a Kafka cluster needs neither flag, and the other nodes keep running.
 
 The command changes nothing if it finds something that it cannot convert. If it is
 interrupted, run it again. It also undoes the import of a node that has not started.`,

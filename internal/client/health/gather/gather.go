@@ -105,7 +105,19 @@ func (g *gatherer) run(ctx context.Context) {
 		g.privileged(ctx, "backups", g.backup)
 	}
 	all.Wait()
+	g.omitKafkaGaps()
 	slices.SortFunc(g.facts.Gaps, func(a, b health.Gap) int { return cmp.Or(cmp.Compare(a.What, b.What), cmp.Compare(a.Why, b.Why)) })
+}
+
+// omitKafkaGaps removes the gaps for the reports that Kafka's brokers in a mixed cluster cannot have. The finding
+// about the stage already names their number.
+func (g *gatherer) omitKafkaGaps() {
+	unexplained := func(b health.Broker) bool { return b.Report == nil && !b.Fenced && !g.facts.RunsKafka(b.ID) }
+	if !slices.ContainsFunc(g.facts.Brokers, unexplained) {
+		g.facts.Gaps = slices.DeleteFunc(g.facts.Gaps, func(gap health.Gap) bool {
+			return gap.Why == healthapi.ErrUnsupported.Error()
+		})
+	}
 }
 
 // within calls f with the deadline of a step.

@@ -1,0 +1,184 @@
+package mixed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/moldau/moldau/internal/testkit/ledger"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+)
+
+// TestKillsAndPauses pauses or kills two Moldau brokers, a Kafka broker and the controller, one at a time. MIXED_FAULTS
+// sets the number of faults.
+func TestKillsAndPauses(t *testing.T) {
+	c := newCluster(t, layout{kafka: kafkajvm.Server(t), roles: []string{controller, broker, broker, broker},
+		properties: []string{"auto.leader.rebalance.enable=true", "leader.imbalance.check.interval.seconds=2",
+			"num.replica.fetchers=2"}})
+	c.startKafka(1, 2)
+	c.join(3)
+	c.join(4)
+	c.awaitBrokers(2, 3, 4)
+	l := c.load(ledger.All()...)
+	faults, err := strconv.Atoi(os.Getenv("MIXED_FAULTS"))
+	if err != nil {
+		faults = 8
+	}
+	for i := range faults {
+		m := c.node([]int32{3, 2, 4, 1}[i%4])
+		pauses := i%8 < 3
+		others := slices.DeleteFunc([]int32{2, 3, 4}, func(id int32) bool { return id == m.id })
+		t.Logf("fault %d: node %d, pause: %t", i, m.id, pauses)
+		if pauses {
+			check(t, m.process.Process.Signal(syscall.SIGSTOP))
+			c.awaitBrokers(others...)
+			check(t, m.process.Process.Signal(syscall.SIGCONT))
+		} else {
+			c.stop(syscall.SIGKILL, m)
+			c.awaitBrokers(others...)
+			if m.id <= 2 {
+				c.startKafka(m.id)
+			} else {
+				c.startMoldau(m.id)
+			}
+		}
+		c.awaitBrokers(2, 3, 4)
+		check(t, l.AwaitInSync())
+		c.verify(l)
+	}
+	c.compareReplicas(l)
+}
+
+// TestActiveControllerFails kills each of three controllers in turn. A new broker then starts from a snapshot.
+func TestActiveControllerFails(t *testing.T) {
+	c := newCluster(t, layout{kafka: kafkajvm.Server43(t),
+		roles:      []string{controller, controller, controller, broker, broker},
+		properties: []string{"metadata.log.max.record.bytes.between.snapshots=2000"}})
+	c.startKafka(1, 2, 3)
+	c.join(4)
+	c.join(5)
+	c.awaitBrokers(4, 5)
+	l := c.load(ledger.SmallRecords, ledger.Transactions, ledger.Administration)
+	for _, id := range []int32{1, 2, 3} {
+		c.stop(syscall.SIGKILL, c.node(id))
+		c.verify(l)
+		c.startKafka(id)
+	}
+	if len(must(filepath.Glob(filepath.Join(c.dir, "data-1", "__cluster_metadata-0", "*.checkpoint")))) < 2 {
+		t.Error("the controller has written no snapshot")
+	}
+	c.stop(syscall.SIGTERM, c.node(5))
+	c.startMoldau(5)
+	c.place(5, 4)
+	c.verify(l)
+}
+
+// TestDamagedLastLeader cuts the log of a Moldau broker that Kafka's controller then elects as the last known leader.
+func TestDamagedLastLeader(t *testing.T) {
+	c := newCluster(t, layout{kafka: kafkajvm.Server(t), roles: []string{controller, broker, broker}})
+	c.startKafka(1, 2)
+	c.join(3)
+	c.awaitBrokers(2, 3)
+	topics := []string{"complete", "rescued", "accepted"}
+	for _, topic := range topics {
+		c.create(topic, []int32{3, 2})
+		c.produce(topic, "a=1", "b=2")
+	}
+	c.stop(syscall.SIGTERM, c.node(2))
+	c.stop(syscall.SIGKILL, c.node(3))
+	for _, topic := range topics[1:] { // a power loss has taken the second batch
+		segment := filepath.Join(c.dir, "data-3", topic+"-0", "00000000000000000000.log")
+		check(t, os.Truncate(segment, must(os.Stat(segment)).Size()/2))
+	}
+	c.startMoldau(3)
+	c.awaitLog(3, "leadership-held")
+	c.cli("Broker 3 serves nothing from partitions of", "doctor")
+	c.startKafka(2)
+	c.awaitPartition("complete", 3, 2, 3)
+	c.expect("complete", "a=1", "b=2")
+
+	// The hold must outlast a clean restart, after which the controller elects the replica from the ELR.
+	for restarts := range 2 {
+		for _, topic := range topics[1:] {
+			c.await("the report about "+topic, func() error {
+				runs := strings.SplitAfter(c.log(c.node(3)), "\nready ")
+				if len(runs) < restarts+3 || !strings.Contains(runs[len(runs)-1],
+					fmt.Sprintf("topic=%s partition=0 awaited=[2] ahead=[2]", topic)) {
+					return errors.New("it is missing")
+				}
+				return nil
+			})
+			if batches := must(c.stored(2, topic+"-0")); len(batches) != 2 {
+				t.Fatalf("Kafka's replica of %s has %v", topic, batches)
+			}
+		}
+		if restarts == 0 {
+			c.stop(syscall.SIGTERM, c.node(3))
+			c.fails(3, "did not shut down cleanly", "export-to-kafka")
+			c.startMoldau(3)
+		}
+	}
+
+	c.administer("accept the loss", func(ctx context.Context, admin *kadm.Client) error {
+		_, err := admin.AlterTopicConfigs(ctx,
+			[]kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}}, "accepted")
+		return err
+	})
+	c.awaitPartition("accepted", 3, 2, 3)
+	c.expect("accepted", "a=1")
+
+	c.stop(syscall.SIGTERM, c.node(3))
+	c.administer("elect the other replica", func(ctx context.Context, admin *kadm.Client) error {
+		results, err := admin.ElectLeaders(ctx, kadm.ElectLiveReplica, kadm.TopicsSet{"rescued": {0: {}}})
+		return errors.Join(err, results["rescued"][0].Err)
+	})
+	c.startMoldau(3)
+	c.awaitPartition("rescued", 2, 2, 3)
+	c.place(3, 2)
+	c.expect("rescued", "a=1", "b=2")
+}
+
+// TestReplicasStartOver gives a follower of each product an empty disk after the leader has deleted records up to the
+// middle of a batch.
+func TestReplicasStartOver(t *testing.T) {
+	c := newCluster(t, layout{kafka: kafkajvm.Server(t), roles: []string{controller, broker, broker}})
+	c.startKafka(1, 2)
+	c.join(3)
+	c.awaitBrokers(2, 3)
+	c.create("empty", []int32{2, 3}, "min.insync.replicas=2")
+	for _, topic := range []string{"trimmed", "purged"} {
+		c.create(topic, []int32{2, 3}, "min.insync.replicas=2")
+		c.produceBatch(topic, "a", "b", "c")
+		c.produceBatch(topic, "d", "e", "f")
+	}
+	c.administer("delete records", func(ctx context.Context, admin *kadm.Client) error {
+		var starts kadm.Offsets
+		starts.AddOffset("trimmed", 0, 4, -1)
+		starts.AddOffset("purged", 0, 6, -1)
+		results, err := admin.DeleteRecords(ctx, starts)
+		return errors.Join(err, results.Error())
+	})
+	for _, replicas := range [][]int32{{3, 2}, {2, 3}} {
+		emptied := c.node(replicas[0])
+		c.stop(syscall.SIGTERM, emptied)
+		check(t, os.RemoveAll(filepath.Join(c.dir, emptied.data())))
+		if emptied.id == 3 {
+			c.join(3)
+		} else {
+			c.startKafka(2)
+		}
+		c.place(replicas...)
+		c.expect("trimmed", "e=", "f=")
+	}
+	c.produce("purged", "g=1")
+	c.expect("purged", "g=1")
+}
