@@ -113,7 +113,8 @@ func (t *task) openDeadLetters(ctx context.Context, topic string) error {
 	if t.deadLetters != nil {
 		return nil
 	}
-	client, err := t.Client(slices.Concat(producerOpts(), []kgo.Opt{t.id.clientID("connector-dlq-producer-")}, t.plan.options("producer"))...)
+	id := t.id.clientID("connector-dlq-producer-")
+	client, err := t.Client(slices.Concat(producerOpts(), []kgo.Opt{id}, t.plan.options("producer"))...)
 	if err != nil {
 		return err
 	}

@@ -146,7 +146,8 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 	opts := []kgo.Opt{
 		kgo.SessionTimeout(s.lease.session), kgo.RebalanceTimeout(s.lease.rebalance), kgo.HeartbeatInterval(s.lease.tick()),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { s.lease.setBlocked(true) }),
-		r.id.clientID("connector-consumer-"), kgo.ConsumerGroup(sinkGroup(r.id.Connector)), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		r.id.clientID("connector-consumer-"), kgo.ConsumerGroup(sinkGroup(r.id.Connector)),
+		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(s.assigned), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost), kgo.MetadataMaxAge(metadataTime),
 		kgo.OnOffsetsFetched(s.offsetsFetched),

@@ -25,7 +25,8 @@ func Settings() []service.Setting {
 				"s3://BUCKET/PATH. All workers must see the same files. Without it, the catalog is disabled."},
 		{Name: CatalogSetting,
 			Doc: "URL of an external Iceberg REST catalog for the tables of topics. " +
-				"It replaces the built-in catalog. " + WarehouseSetting + " then names the warehouse to request from it."},
+				"It replaces the built-in catalog. " + WarehouseSetting +
+				" then names the warehouse to request from it."},
 		{Name: TopicSetting, Default: "_moldau-tables",
 			Doc: "Topic that stores the state of the built-in catalog. Each warehouse needs its own."},
 		{Name: UserSetting,

@@ -102,7 +102,7 @@ func (t *table) checkSource(m *metadata) error {
 	}
 }
 
-// checkHistory fails if another engine has rolled the table of a topic back, so that it lacks rows before its positions.
+// checkHistory fails if another engine has rolled the table of a topic back, which keeps its positions.
 func (t *table) checkHistory(ctx context.Context, m *metadata) error {
 	var written snapshot
 	_, invalid := fmt.Sscan(m.Properties[snapshotProperty], &written.ID, &written.Sequence)
@@ -112,8 +112,8 @@ func (t *table) checkHistory(ctx context.Context, m *metadata) error {
 	}
 	all, err := t.catalog.loadSnapshots(ctx, t.name, "all")
 	if err == nil && (head == nil || all.Metadata.bypasses(mainBranch, written)) {
-		return fmt.Errorf("the table was rolled back, so it lacks rows: make the snapshot %d current again, or drop %s "+
-			"in its catalog to load the topic again", written.ID, t.name)
+		return fmt.Errorf("the table was rolled back, so it lacks rows: make the snapshot %d current again, or "+
+			"drop %s in its catalog to load the topic again", written.ID, t.name)
 	}
 	return err
 }
