@@ -91,6 +91,9 @@ func TestEveryMetricMoves(t *testing.T) {
 		if strings.HasPrefix(name, "moldau_replication_store_") || name == "moldau_replication_cross_rack_bytes_total" { // see withZones
 			continue
 		}
+		if name == "moldau_mixed_kafka_brokers" { // exists only under Apache Kafka's controllers
+			continue
+		}
 		if name == "moldau_wait_seconds" { // covered by the callers of awaitWaits
 			continue
 		}
