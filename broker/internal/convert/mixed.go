@@ -9,7 +9,6 @@ import (
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/storage/seglog"
-	"github.com/moldau/moldau/disk/vfs"
 )
 
 // This file converts one broker of a cluster that Kafka's controllers continue to manage. Such a broker stores no
@@ -107,8 +106,13 @@ func (c *conversion) writeEmptyLog(name string) error {
 	if err := errors.Join(c.FS.RemoveAll(dir), c.FS.MkdirAll(dir)); err != nil {
 		return err
 	}
-	// The syncs guarantee that the committed directory has the segment, which shows that it belongs to Kafka.
-	if err := vfs.ReplaceFile(c.FS, dir, seglog.FileName(0, seglog.LogSuffix), nil); err != nil {
+	segment := dir + "/" + seglog.FileName(0, seglog.LogSuffix)
+	f, err := c.FS.Create(segment)
+	if err != nil {
+		return err
+	}
+	// The committed directory must have the segment, which shows that it belongs to Kafka.
+	if err := errors.Join(f.Close(), syncFile(c.FS, segment, -1), syncDir(c.FS, dir)); err != nil {
 		return err
 	}
 	return c.commit(staging, name)
