@@ -147,7 +147,8 @@ func TestWideWindowKeepsLimits(t *testing.T) {
 	write(t, in, text.String())
 	r.cluster.ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 		r.cluster.KeepControl()
-		r.cluster.SleepControl(func() { time.Sleep(20 * time.Millisecond) }) // the distance
+		// A window widens only behind a slow broker. Nothing asserts how long the copy takes.
+		r.cluster.SleepControl(func() { time.Sleep(20 * time.Millisecond) })
 		return nil, nil, false
 	})
 	r.put("connector.class=file-source", "file="+in, "topic=far")

@@ -174,7 +174,7 @@ func (s *side) insert(ctx context.Context, topic string, every time.Duration) (R
 	r, err := s.measureWorker(func() (err error) {
 		began := time.Now()
 		for i := 0; i < len(orders) && err == nil; i++ {
-			time.Sleep(time.Until(began.Add(time.Duration(i) * every)))
+			time.Sleep(time.Until(began.Add(time.Duration(i) * every))) // the load has a fixed rate
 			values := orders[i].format("(%d, %d, %d, '%s', '%s', '%s', %v, %t)")
 			_, err = s.query(ctx, "INSERT INTO "+s.name+" VALUES "+string(values))
 		}

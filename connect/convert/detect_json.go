@@ -85,7 +85,8 @@ func (p *jsonPart) withImpliedType() *jsonPart {
 }
 
 func (b *openBuilder) partOf(p *jsonPart, depth int) *openPart {
-	if b.parts++; p == nil || depth > schemaDepthMax || b.parts > openPartsMax {
+	b.parts++
+	if p == nil || depth > schemaDepthMax || b.parts > openPartsMax {
 		return textPart()
 	}
 	p = p.withoutNull().withImpliedType()
@@ -112,7 +113,8 @@ func (b *openBuilder) partOf(p *jsonPart, depth int) *openPart {
 			o.schema.Fields = append(o.schema.Fields, sdk.Field{Name: name, Schema: inner.schema})
 		}
 	default:
-		if o.schema = p.schema(depth).AsOptional(); o.schema == nil {
+		o.schema = p.schema(depth).AsOptional()
+		if o.schema == nil {
 			return textPart()
 		}
 	}

@@ -64,7 +64,8 @@ func TestBatchesAndLanes(t *testing.T) {
 					next[raw.Partition]++
 				}
 				for j, r := range l.records {
-					if records++; r.Origin != l.raw[l.origins[j]] {
+					records++
+					if r.Origin != l.raw[l.origins[j]] {
 						t.Fatalf("seed %d: a record of lane %d has another origin", seed, i)
 					}
 				}

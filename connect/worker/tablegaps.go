@@ -94,7 +94,7 @@ func completeSpans(ctx context.Context, client *kgo.Client, tp sdk.TopicPartitio
 		for first, last := range fetchlimit.CompleteBatches(f.raw.RecordBatches) {
 			complete = append(complete, span{first, last + 1})
 		}
-		use(fetchlimit.Skip(f.at, f.raw))
+		use(fetchlimit.Skip(f.at, f.raw)) // the headers suffice, so no record is decoded
 		return nil
 	}
 	_, err = scan(ctx, client, topics[tp.Topic], tp.Partition, within.from, within.end, readHeaders, nil)

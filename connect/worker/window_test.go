@@ -51,7 +51,7 @@ func TestWindowGrowth(t *testing.T) {
 				Edges{Clock: sysclock.New(), Memory: budget.WithLimit(c.memory)})}, nil)
 			for range 10 {
 				done := g.waiting(&w)
-				time.Sleep(c.wait)
+				time.Sleep(c.wait) // synctest only advances its fake clock
 				done()
 			}
 			if w.wide < c.low || w.wide > c.top {
@@ -60,7 +60,7 @@ func TestWindowGrowth(t *testing.T) {
 			if w.try(600_000) != nil || (w.try(600_000) == nil) != (c.low > 0) || w.try(windowBytes) == nil {
 				t.Errorf("%s: the window holds %d bytes", name, w.bytes)
 			}
-			time.Sleep(2 * narrowTime)
+			time.Sleep(2 * narrowTime) // on the fake clock
 			if g.review(&w); w.wide != 0 {
 				t.Errorf("%s: an idle window has %d bytes", name, w.wide)
 			}

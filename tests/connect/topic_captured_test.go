@@ -200,7 +200,7 @@ func (s *capturedSite) change() (stop func()) {
 // and 20 new columns. It takes about an hour.
 func TestMeasureTablesOfCapturedData(t *testing.T) {
 	if !isMeasuring() {
-		t.Skip("set ICEBERG_MEASURE=1")
+		t.Skip("this test takes an hour: set ICEBERG_MEASURE=1")
 	}
 	const kills, commitsEach = 100, 100
 	s := newCapturedSite(t)

@@ -156,7 +156,8 @@ func (c *cluster) read(ctx context.Context, topic string) (lines []string, err e
 			return nil, err
 		}
 		for r := range fetches.RecordsAll() {
-			if next = r.Offset + 1; !r.Attrs.IsControl() {
+			next = r.Offset + 1
+			if !r.Attrs.IsControl() {
 				lines = append(lines, fmt.Sprintf("%s=%s", r.Key, r.Value))
 			}
 		}

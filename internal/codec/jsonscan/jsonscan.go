@@ -58,7 +58,8 @@ func (s *Scanner) Peek() byte {
 
 // Open consumes the start of an array or object, and reports whether an element follows.
 func (s *Scanner) Open(closer byte) bool {
-	if s.Pos++; s.Peek() == closer {
+	s.Pos++
+	if s.Peek() == closer {
 		s.Pos++
 		return false
 	}
@@ -163,7 +164,8 @@ func (s *Scanner) Str() []byte {
 		switch s.Data[s.Pos] {
 		case '"':
 			last := s.Data[start:s.Pos]
-			if s.Pos++; escaped {
+			s.Pos++
+			if escaped {
 				*buffer = append(unescaped, last...)
 				return (*buffer)[kept:]
 			}
@@ -229,7 +231,8 @@ func (s *Scanner) Number() (text []byte, n int64, small bool) {
 	for ; i < len(data) && data[i]-'0' <= 9; i++ {
 		n = n*10 + int64(data[i]-'0')
 	}
-	if s.Pos = i; i == first || data[first] == '0' && i > first+1 {
+	s.Pos = i
+	if i == first || (data[first] == '0' && i > first+1) {
 		s.Pos = start
 		s.Malformed("a value")
 		return nil, 0, true
@@ -260,7 +263,8 @@ func (s *Scanner) fraction() {
 		digits()
 	}
 	if s.Pos < len(s.Data) && s.Data[s.Pos]|0x20 == 'e' {
-		if s.Pos++; s.Pos < len(s.Data) && (s.Data[s.Pos] == '+' || s.Data[s.Pos] == '-') {
+		s.Pos++
+		if s.Pos < len(s.Data) && (s.Data[s.Pos] == '+' || s.Data[s.Pos] == '-') {
 			s.Pos++
 		}
 		digits()

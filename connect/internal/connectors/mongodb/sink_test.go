@@ -125,7 +125,8 @@ func mixedChanges(d *database) {
 	for n := range 2000 {
 		topic, id := []string{"a", "b"}[random.IntN(2)], random.IntN(100)
 		key := fmt.Sprintf([]string{`{_id: {k: %d}}|`, `{_id: {k: {$numberLong: "%d"}}}|`}[random.IntN(2)], id)
-		if topics = append(topics, topic); random.IntN(5) == 0 {
+		topics = append(topics, topic)
+		if random.IntN(5) == 0 {
 			lines = append(lines, key)
 			delete(model[topic], id)
 		} else {

@@ -61,10 +61,10 @@ func (g *gatherer) pause() {
 	if wait <= 0 {
 		return
 	}
-	time.Sleep(wait)
+	time.Sleep(wait) // waking for each row would cost more than converting it
 	if needed := g.needed.Load(); needed != nil && time.Until(*needed) > gatherTime {
 		g.resting.Store(true)
-		time.Sleep(time.Until(*needed) - gatherTime)
+		time.Sleep(time.Until(*needed) - gatherTime) // the task would not take the changes earlier
 	}
 }
 

@@ -146,7 +146,8 @@ func (s *sink) writeStream(ctx context.Context, records []sdk.Record, entries []
 			return done, fmt.Errorf("cannot append to the stream %s: %w", stream, err)
 		}
 		skipped, _ := replies[i].AsInt64()
-		if s.repeating = skipped != 0; skipped < 0 {
+		s.repeating = skipped != 0
+		if skipped < 0 {
 			return done, nil
 		}
 		s.streams[from], done = stream, end

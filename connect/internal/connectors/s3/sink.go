@@ -237,7 +237,8 @@ func (s *sink) end(ctx context.Context, p *partitionState) error {
 		s.markCompleted(p.from, p.objects[directory].name)
 		delete(p.objects, directory)
 	}
-	if p.order = failed; failed != nil {
+	p.order = failed
+	if failed != nil {
 		return concurrent.Worst(errs)
 	}
 	p.safe, p.records, p.full = p.next, 0, false

@@ -139,7 +139,8 @@ func (s *sink) fill(out *row, r *sdk.Record) (writes bool, err error) {
 	*out = row{record: r, inferred: inferred}
 	var value, source *sdk.Struct
 	if r.Value.Value != nil {
-		if value = asStruct(r.Value); value == nil {
+		value = asStruct(r.Value)
+		if value == nil {
 			return false, fmt.Errorf("the value has type %T, but a table requires a struct", r.Value.Value)
 		}
 	}
@@ -257,7 +258,8 @@ func (s *sink) addKeys(r *sdk.Record, value *sdk.Struct) error {
 	for n := range cmp.Or(len(fields), len(from.Schema.Fields)) {
 		i := n
 		if len(fields) > 0 {
-			if i = from.Schema.Field(fields[n]); i < 0 {
+			i = from.Schema.Field(fields[n])
+			if i < 0 {
 				return fmt.Errorf("the primary key field %s does not exist", fields[n])
 			}
 		}

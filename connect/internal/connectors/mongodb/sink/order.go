@@ -68,7 +68,8 @@ func appendDeletesFirst(out, steps []step) []step {
 			if !ok {
 				break
 			}
-			if ids = append(ids, id); steps[i].document == nil {
+			ids = append(ids, id)
+			if steps[i].document == nil {
 				lastDelete[id] = i + 1
 			}
 		}
