@@ -52,7 +52,7 @@ func forward(to, from net.Conn, delay time.Duration) {
 	}()
 	for r := range reads {
 		time.Sleep(time.Until(r.due)) // the delay that the proxy adds
-		_, _ = to.Write(r.data) // the other direction notices a broken connection
+		_, _ = to.Write(r.data)       // the other direction notices a broken connection
 	}
 	_ = to.Close() // nothing is buffered
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/moldau/moldau/serde"
 )
 
-// additionalField holds the members of an object that its JSON schema does not declare.
-const additionalField = "_additional"
+// additionalField holds the members of an object that its JSON schema does not declare. Its column is
+// _additional, and the dot keeps it apart from a declared member with that name.
+const additionalField = ".additional"
 
 // openJSONFormat reads all documents that a JSON schema allows. A part without a Connect type becomes its JSON text.
 type openJSONFormat struct {

@@ -119,7 +119,7 @@ func TestDetectorReadsAllThatAJSONSchemaAllows(t *testing.T) {
 	const id, list = `"id":{"type":"integer"}`, `"l":{"type":"array","items":{"type":"object","properties":{"a":%s}}}`
 	for _, c := range []struct{ properties, value, want string }{
 		{id, `{"id":1}`, `{"id":1}`},
-		{id, `{"id":1,"x":[2],"":3}`, `{"id":1,"_additional":"{\"\":3,\"x\":[2]}"}`},
+		{id, `{"id":1,"x":[2],"":3}`, `{"id":1,".additional":"{\"\":3,\"x\":[2]}"}`},
 		{id + `,"m":{"type":"object"}`, `{"id":1,"m":{"k":1}}`, `{"id":1,"m":"{\"k\":1}"}`},
 		{id + `,"m":{},"n":true`, `{"id":1,"m":"x","n":2}`, `{"id":1,"m":"\"x\"","n":"2"}`},
 		{`"a":{"type":["null","string"]},"b":{"anyOf":[{"type":"number"},{"type":"null"}]}`, `{"a":"x","b":1.5}`,

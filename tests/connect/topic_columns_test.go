@@ -34,8 +34,9 @@ func (s *tableSite) renameColumns() {
 	s.produceAvro("names", "id:int ID:int _kafka:int _KEY:int", `{"id":1,"ID":2,"_kafka":3,"_KEY":4}`)
 	s.produceAvro("names", "ID_2:int ID:int", `{"ID_2":5,"ID":6}`)
 	s.produce("names", "k="+strings.ReplaceAll(envelope(1), `"id"`, `"_kafka.offset"`))
-	s.awaitRows("names", 3)
-	s.expectColumns("names", "id ID_2 _kafka_2 _KEY_2 _key _kafka ID_2_2 _kafka_offset")
+	s.produceAvro("names", "_kafka:int _kafka_2:int", `{"_kafka":7,"_kafka_2":8}`)
+	s.awaitRows("names", 4)
+	s.expectColumns("names", "id ID_2 _kafka_2 _KEY_2 _key _kafka ID_2_2 _kafka_offset _kafka_2_2")
 }
 
 func (s *tableSite) changeTypes() {

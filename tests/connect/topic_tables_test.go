@@ -28,7 +28,7 @@ func TestTopicTables(t *testing.T) {
 		"compaction": (*tableSite).loseToCompaction, "names": (*tableSite).renameColumns,
 		"recursion": (*tableSite).keepRecursiveValues,
 		"keys":      (*tableSite).compareKeysByBytes, "partitioning": (*tableSite).rejectPartitioning,
-		"conflicts": (*tableSite).reloadConflicts,
+		"conflicts": (*tableSite).reloadConflicts, "beginning": (*tableSite).loseBeforeFirstCommit,
 		"types": func(s *tableSite) {
 			s.changeTypes()
 			s.reloadTypes()
@@ -144,6 +144,17 @@ func (s *tableSite) loseToRetention() {
 		s.t.Errorf("the table has the properties %v", properties)
 	}
 	s.await("moldau doctor", "task-problem: .*moldau-table-brief", "topics.brief lacks records that were deleted")
+}
+
+// loseBeforeFirstCommit deletes a record while the table of an empty topic is paused.
+func (s *tableSite) loseBeforeFirstCommit() {
+	s.create("early", "")
+	s.await("moldau group describe connect-moldau-table-early", `early +0 +0 `)
+	s.pause("early")
+	s.produce("early", "0=v", "1=v")
+	s.deleteBefore("early", 1)
+	s.run("moldau connector resume moldau-table-early")
+	s.awaitRows("early", 1, "topics.early: 1 offsets are missing")
 }
 
 func (s *tableSite) recreate() {

@@ -163,7 +163,7 @@ var errReplaced = errors.New("the catalog no longer has the table's last version
 // Verify implements sdk.Verifier. It only renews the receipts, because each load of the table checks its version.
 func (s *topicSink) Verify(_ context.Context, receipts []sdk.Receipt) error {
 	for i := range receipts {
-		receipts[i].Text = s.receipt()
+		receipts[i].Text = cmp.Or(s.gaps.beginning(receipts[i].From.Partition), s.receipt())
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func hasReservedName(f tabular.Field) bool {
 func renameReserved(fields []tabular.Field) []tabular.Field {
 	for i, f := range fields {
 		if strings.HasPrefix(f.Name, "_") && hasReservedName(f) {
-			fields[i].Name += "_2"
+			fields[i].Name += ".2" // becomes _2 in the column's name, but differs from a field with that name
 		}
 	}
 	return fields

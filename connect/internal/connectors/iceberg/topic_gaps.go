@@ -24,12 +24,28 @@ type gaps struct {
 	missed    map[int32][]tables.Range
 }
 
+// beginningFormat is the receipt with a partition's start and end offsets when an append table began. The consumer
+// group keeps it until the table's first commit, so that a restart does not hide what was removed meanwhile.
+const beginningFormat = "began %d %d"
+
+// beginning returns the receipt of a partition, or "" if the table has stored its offsets.
+func (g *gaps) beginning(partition int32) string {
+	if int(partition) >= min(len(g.starts), len(g.firstEnds)) {
+		return ""
+	}
+	return fmt.Sprintf(beginningFormat, g.starts[partition], g.firstEnds[partition])
+}
+
 func (s *topicSink) newGaps(topic tabletask.Topic) gaps {
 	g := gaps{missed: map[int32][]tables.Range{}}
 	isNew := !slices.ContainsFunc(s.resumed, func(p position) bool { return p != position{} })
 	if isNew && s.changes == nil {
 		for _, p := range topic.Partitions {
-			g.starts, g.firstEnds = append(g.starts, p.Start), append(g.firstEnds, p.End)
+			var start, end int64
+			if _, err := fmt.Sscanf(p.Receipt, beginningFormat, &start, &end); err != nil {
+				start, end = p.Start, p.End
+			}
+			g.starts, g.firstEnds = append(g.starts, start), append(g.firstEnds, min(end, p.End))
 		}
 		ends, _ := json.Marshal(g.firstEnds) // cannot fail
 		s.rows.properties[tables.FirstEndsProperty] = string(ends)

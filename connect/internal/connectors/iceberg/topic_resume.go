@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/binary"
@@ -104,8 +105,10 @@ func (s *topicSink) Resume(ctx context.Context, topic tabletask.Topic) (r tablet
 		if s.confirms(p.Receipt) && p.Committed > 0 && p.Committed <= p.End {
 			continue
 		}
-		if p.Committed > 0 || at.Next > 0 {
-			r.Offsets[int32(i)] = tabletask.Offset{At: at.Next, ReadMs: s.readMs(at), Receipt: s.receipt()}
+		beginning := s.gaps.beginning(int32(i))
+		if p.Committed > 0 || at.Next > 0 || (beginning != "" && beginning != p.Receipt) {
+			receipt := cmp.Or(beginning, s.receipt())
+			r.Offsets[int32(i)] = tabletask.Offset{At: at.Next, ReadMs: s.readMs(at), Receipt: receipt}
 		}
 		if s.changes == nil { // without an offset, the worker would notice a loss only at the next record
 			_ = s.Missed(int32(i), at.Next, p.Start) // fails only for upserts

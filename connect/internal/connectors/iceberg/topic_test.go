@@ -153,6 +153,21 @@ func TestTopicTableRecordsAnIdleLoss(t *testing.T) {
 	s.expectTable(1, 3)
 }
 
+func TestTopicTableRecordsLossesBeforeItsFirstCommit(t *testing.T) {
+	s := newTopicSite(t)
+	s.produce("a b")
+	s.start = 1
+	_, r, err := s.resume(-1, "")
+	must(t, err)
+	s.produce("c d e")
+	s.start, s.records[3] = 2, nil
+	task, _, err := s.resume(r.Offsets[0].At, r.Offsets[0].Receipt)
+	must(t, err)
+	task.Compacted(0, 3, 4)
+	must(t, s.deliver(task, 2))
+	s.expectTable(2, 2)
+}
+
 func TestTopicTableDetectsAnotherHistory(t *testing.T) {
 	s := newTopicSite(t)
 	s.isCompacted = true
