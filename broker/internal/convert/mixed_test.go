@@ -1,9 +1,7 @@
 package convert
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -14,7 +12,6 @@ import (
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/disk/vfs/vfstest"
 )
 
 // kafkaBroker returns the files of a broker that can join its cluster.
@@ -104,23 +101,4 @@ func TestChangeOfMode(t *testing.T) {
 	if err := importMixed(fsys); !errors.Is(err, ErrRejected) {
 		t.Errorf("going back after the first start: %v", err)
 	}
-}
-
-// TestModeNeedsItsSyncs checks that the mark of a directory survives a power loss, but only with both syncs.
-func TestModeNeedsItsSyncs(t *testing.T) {
-	const mark = "/a/" + identity.MixedName
-	test := func(wrap func(vfs.FS) vfs.FS) error {
-		fsys := kafkaBroker().disk()
-		check(t, identity.MarkMixed(wrap(fsys), "/a"))
-		for seed := range uint64(20) {
-			if !bytes.Equal(contents(powerLoss(fsys, seed))[mark], contents(fsys)[mark]) {
-				return fmt.Errorf("seed %d: the mark is missing or incomplete", seed)
-			}
-		}
-		return nil
-	}
-	check(t, test(func(f vfs.FS) vfs.FS { return f }))
-	requireSyncs(t, test, []vfstest.Place{
-		"identity.MarkMixed ReplaceFile.Sync", "identity.MarkMixed ReplaceFile.SyncDir",
-	})
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
 	"github.com/moldau/moldau/broker/remote/tier/format"
 	"github.com/moldau/moldau/broker/storage/seglog"
@@ -135,4 +136,23 @@ func TestExportKeepsProducersCleared(t *testing.T) {
 	}
 	check(t, test(func(f vfs.FS) vfs.FS { return f }))
 	requireSyncs(t, test, []vfstest.Place{"convert.(*replica).supersedeSnapshot ReplaceFile.Sync", "convert.(*replica).supersedeSnapshot ReplaceFile.SyncDir"})
+}
+
+// TestModeNeedsItsSyncs checks that the mark of a directory survives a power loss, but only with both syncs.
+func TestModeNeedsItsSyncs(t *testing.T) {
+	const mark = "/a/" + identity.MixedName
+	test := func(wrap func(vfs.FS) vfs.FS) error {
+		fsys := kafkaBroker().disk()
+		check(t, identity.MarkMixed(wrap(fsys), "/a"))
+		for seed := range uint64(20) {
+			if !bytes.Equal(contents(powerLoss(fsys, seed))[mark], contents(fsys)[mark]) {
+				return fmt.Errorf("seed %d: the mark is missing or incomplete", seed)
+			}
+		}
+		return nil
+	}
+	check(t, test(func(f vfs.FS) vfs.FS { return f }))
+	requireSyncs(t, test, []vfstest.Place{
+		"identity.MarkMixed ReplaceFile.Sync", "identity.MarkMixed ReplaceFile.SyncDir",
+	})
 }
