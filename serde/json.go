@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/moldau/moldau/internal/codec/jsonscan"
 	"github.com/moldau/moldau/internal/schema/tree"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -31,14 +30,12 @@ func (f *jsonFormat) toJSON(payload []byte) ([]byte, error) {
 }
 
 func (f *jsonFormat) fromJSON(text []byte) ([]byte, error) {
-	v, err := tree.Parse(string(text))
+	payload, document, err := normalizeJSON(text)
 	if err != nil {
 		return nil, err
 	}
-	payload := v.Append(nil, tree.Decimal)
-	in := jsonscan.Scanner{Data: payload, DepthMax: jsonscan.StandardDepth}
-	document := in.Value(jsonscan.Form{Number: libraryNumber}) // the tree has checked the syntax
-	if err := f.compiled.Validate(document); err != nil {
+	err = f.compiled.Validate(document)
+	if err != nil {
 		return nil, invalidDocument(err)
 	}
 	return payload, nil

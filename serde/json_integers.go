@@ -27,6 +27,7 @@ func compileJSON(s *schema.JSONSchema) (*jsonschema.Schema, error) {
 		todo = todo[:len(todo)-1]
 		if !seen[part] {
 			seen[part] = true
+			mergeNullable(part)
 			replaceInteger(part)
 			todo = appendCommonParts(todo, part)
 		}
