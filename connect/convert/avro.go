@@ -42,10 +42,7 @@ func (a *avroFormat) read(codec *serde.Codec, payload []byte) (sdk.Data, error) 
 		if s, err = avro.SchemaOf(root); err != nil {
 			return sdk.Data{}, err
 		}
-		if len(a.schemas) >= schemasMax {
-			clear(a.schemas)
-		}
-		a.schemas[codec] = s
+		remember(a.schemas, codec, s)
 	}
 	value, err := avro.Read(root, s, payload)
 	return sdk.Data{Schema: s, Value: value}, err

@@ -81,7 +81,7 @@ func TestRoundTrip(t *testing.T) {
 }
 
 // fakeRegistry starts a registry that stores schemas by their text.
-func fakeRegistry(t *testing.T) string {
+func fakeRegistry(t testing.TB) string {
 	var schemas []map[string]any
 	latest := map[string]int{} // keyed by the path of the subject's versions
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -94,10 +94,7 @@ func (j *jsonSchemaFormat) read(codec *serde.Codec, payload []byte) (sdk.Data, e
 		if json.Unmarshal([]byte(codec.Schema().String()), &root) == nil {
 			s = root.schema(0)
 		}
-		if len(j.known) >= schemasMax {
-			clear(j.known)
-		}
-		j.known[codec] = s
+		remember(j.known, codec, s)
 	}
 	return j.parser.parse(s, payload) // s is nil if a Connect schema cannot express the JSON schema
 }

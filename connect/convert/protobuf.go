@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,14 +19,21 @@ import (
 	"github.com/moldau/moldau/serde/schema"
 )
 
-// protobufFormat encodes values through the Protobuf JSON mapping. Timestamps become
+// protobufFormat encodes values as the Protobuf JSON mapping does. Timestamps become
 // google.protobuf.Timestamp. Dates, times of day and decimals become strings. Field options record
 // the Connect types, so that a sink receives the values that the source produced.
 type protobufFormat struct {
-	known map[protoreflect.FullName]*sdk.Schema // cache for the current codec
-	codec *serde.Codec
+	readers map[messageUse]*structReader
+	writers map[*serde.Codec]*wireMessage
+	buffer  []byte // holds the last result of write
 
 	uint64Mapping string // empty for the default
+}
+
+// messageUse identifies a message type by its schema and by the indexes with which a payload starts.
+type messageUse struct {
+	codec   *serde.Codec
+	indexes string
 }
 
 var uint64Key = sdk.Key{Name: "uint64.mapping", OneOf: []string{"int64", "decimal"},
@@ -35,31 +43,52 @@ var uint64Key = sdk.Key{Name: "uint64.mapping", OneOf: []string{"int64", "decima
 var errUnsigned = errors.New("the unsigned number does not fit into int64")
 
 func newProtobufFormat(c *sdk.Config) format {
-	return &protobufFormat{uint64Mapping: c.Lower(uint64Key.Name)}
+	return &protobufFormat{
+		readers: map[messageUse]*structReader{}, writers: map[*serde.Codec]*wireMessage{},
+		uint64Mapping: c.Lower(uint64Key.Name),
+	}
 }
 
 func (*protobufFormat) kind() schema.Type { return schema.Protobuf }
 
 func (p *protobufFormat) read(codec *serde.Codec, payload []byte) (sdk.Data, error) {
+	start := indexesLength(payload)
+	use := messageUse{codec, string(payload[:start])}
+	reader := p.readers[use]
+	if reader != nil {
+		value, ok := reader.read(payload[start:])
+		if ok {
+			return sdk.Data{Schema: reader.schema, Value: value}, nil
+		}
+	}
 	var m proto.Message
 	if err := codec.Unmarshal(payload, &m); err != nil {
 		return sdk.Data{}, err
 	}
-	if p.codec != codec {
-		p.codec, p.known = codec, map[protoreflect.FullName]*sdk.Schema{}
-	}
 	r := m.ProtoReflect()
-	name := r.Descriptor().FullName()
-	s := p.known[name]
-	if s == nil {
-		var err error
-		if s, err = p.fromMessage(r.Descriptor(), 0); err != nil {
+	if reader == nil {
+		s, err := p.fromMessage(r.Descriptor(), 0)
+		if err != nil {
 			return sdk.Data{}, err
 		}
-		p.known[name] = s
+		reader = p.newStructReader(wireMessages{}.of(r.Descriptor()), s)
+		remember(p.readers, use, reader)
 	}
-	value, err := p.messageValue(s, r)
-	return sdk.Data{Schema: s, Value: value}, err
+	value, err := p.messageValue(reader.schema, r)
+	return sdk.Data{Schema: reader.schema, Value: value}, err
+}
+
+// indexesLength returns the size of the message indexes with which a payload starts, or 0 if they are incomplete.
+func indexesLength(payload []byte) int {
+	count, length := binary.Varint(payload)
+	for ; count > 0 && length > 0; count-- {
+		_, n := binary.Varint(payload[length:])
+		if n <= 0 {
+			return 0
+		}
+		length += n
+	}
+	return max(length, 0)
 }
 
 func (p *protobufFormat) fromMessage(d protoreflect.MessageDescriptor, depth int) (*sdk.Schema, error) {
@@ -156,7 +185,12 @@ func (p *protobufFormat) messageValue(s *sdk.Schema, m protoreflect.Message) (an
 			out.Values[i], err = p.fieldValue(f.Schema, d, m.Get(d))
 		}
 		if nulls := nullsOf(d); nulls != nil && err == nil {
-			out.Values[i], err = withNulls(out.Values[i], m.Get(nulls).List())
+			list := m.Get(nulls).List()
+			positions := make([]any, list.Len())
+			for at := range positions {
+				positions[at] = list.Get(at).Interface()
+			}
+			out.Values[i], err = withNulls(out.Values[i], positions)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)

@@ -42,7 +42,7 @@ func TestProtobufBundledTypes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f := &protobufFormat{}
+		f := newProtobuf()
 		d, err := f.read(codec, payload)
 		if err != nil {
 			if !strings.HasPrefix(err.Error(), c.want) {
@@ -73,7 +73,7 @@ func TestProtobufUint64(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = (&protobufFormat{}).read(codec, payload)
+	_, err = newProtobuf().read(codec, payload)
 	got := fmt.Sprint(adviseSetting("value", err))
 	if !strings.Contains(got, "value.converter.uint64.mapping=decimal") {
 		t.Errorf("by default, the error is %s", got)
@@ -106,7 +106,7 @@ func TestProtobufUnknownEnumNumbers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &protobufFormat{}
+	f := newProtobuf()
 	d, err := f.read(codec, payload)
 	if err != nil {
 		t.Fatal(err)

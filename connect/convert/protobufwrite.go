@@ -15,7 +15,29 @@ import (
 	"github.com/moldau/moldau/serde"
 )
 
-func (*protobufFormat) write(codec *serde.Codec, d sdk.Data) ([]byte, error) {
+func (p *protobufFormat) write(codec *serde.Codec, d sdk.Data) ([]byte, error) {
+	m, known := p.writers[codec]
+	if !known {
+		first := firstMessage(codec)
+		if first != nil {
+			m = wireMessages{}.of(first)
+		}
+		remember(p.writers, codec, m)
+	}
+	if m != nil {
+		payload, ok := m.append(append(p.buffer[:0], firstMessageIndex), d.Value)
+		if ok {
+			p.buffer = payload
+			return payload, nil
+		}
+	}
+	return writeThroughJSON(codec, d)
+}
+
+// firstMessageIndex starts a payload that holds the first message type of its schema.
+const firstMessageIndex = 0
+
+func writeThroughJSON(codec *serde.Codec, d sdk.Data) ([]byte, error) {
 	value, err := protobufValue(firstMessage(codec), d.Schema, d.Value)
 	if err != nil {
 		return nil, err
@@ -171,7 +193,7 @@ func withoutNulls(value any) (rest any, positions []any) {
 	switch {
 	case value == nil:
 		return nil, []any{nullCollection}
-	case !ok:
+	case !ok || !slices.Contains(list, nil):
 		return value, nil
 	}
 	var kept []any
@@ -185,20 +207,20 @@ func withoutNulls(value any) (rest any, positions []any) {
 	return kept, positions
 }
 
-// withNulls reverses withoutNulls.
-func withNulls(value any, positions protoreflect.List) (any, error) {
-	if positions.Len() == 0 {
+// withNulls reverses withoutNulls. The positions have the type int32.
+func withNulls(value any, positions []any) (any, error) {
+	if len(positions) == 0 {
 		return value, nil
 	}
-	if positions.Get(0).Int() == nullCollection {
+	if positions[0] == int32(nullCollection) {
 		return nil, nil
 	}
 	rest, _ := value.([]any)
 	var out []any
-	for i := range positions.Len() {
-		before := int(positions.Get(i).Int()) - len(out)
+	for _, position := range positions {
+		before := int(position.(int32)) - len(out)
 		if before < 0 || before > len(rest) {
-			return nil, fmt.Errorf("the position %d of a null element is out of range", positions.Get(i).Int())
+			return nil, fmt.Errorf("the position %d of a null element is out of range", position)
 		}
 		out, rest = append(append(out, rest[:before]...), nil), rest[before:]
 	}

@@ -60,7 +60,7 @@ type format interface {
 	// text returns the schema text for a Connect schema. For Protobuf, latest is the subject's latest
 	// version, if there is one.
 	text(s *sdk.Schema, latest *serde.Codec, key bool) (string, error)
-	// write encodes the payload with a codec's schema.
+	// write encodes the payload with a codec's schema. The next call may overwrite the result.
 	write(codec *serde.Codec, d sdk.Data) ([]byte, error)
 	read(codec *serde.Codec, payload []byte) (sdk.Data, error)
 }
@@ -73,9 +73,12 @@ type registryConverter struct {
 	register bool
 	strategy string
 	known    map[schemaUse]*target
-	texts    map[string]*target // keyed by subject and text, for equal schemas with different pointers
-	// registered holds the schema that was last used for each subject. Schemaless values have a new
-	// schema in each record, which must not cause a request.
+	// shapes is keyed by the topic and the Connect schema as JSON. Each schemaless value has a new schema, and
+	// deriving its text would cost far more than writing the value.
+	shapes map[string]*target
+	shape  []byte             // the buffer for a key of shapes
+	texts  map[string]*target // keyed by subject and text
+	// registered holds the schema that was last used for each subject.
 	registered map[string]*serde.Codec
 }
 
@@ -123,6 +126,7 @@ func openRegistry(newFormat func(*sdk.Config) format) func(*sdk.Config, Options)
 			format: newFormat(c), registry: registry, key: o.Key, strategy: strategy,
 			register: c.Bool("auto.register.schemas") && !c.Bool("use.latest.version"),
 			known:    map[schemaUse]*target{}, texts: map[string]*target{}, registered: map[string]*serde.Codec{},
+			shapes: map[string]*target{},
 		}, err
 	}
 }
@@ -145,10 +149,12 @@ func (r *registryConverter) Write(ctx context.Context, topic string, d sdk.Data)
 	if d.Value == nil {
 		return nil, nil
 	}
+	find := r.target
 	if d.Schema == nil {
 		d.Schema, d.Value = sdk.Infer(d.Value)
+		find = r.targetOfShape
 	}
-	to, err := r.target(ctx, topic, d.Schema)
+	to, err := find(ctx, topic, d.Schema)
 	if err != nil {
 		return nil, retriable(err)
 	}
@@ -178,6 +184,41 @@ func (r *registryConverter) target(ctx context.Context, topic string, s *sdk.Sch
 	if t := r.known[use]; t != nil {
 		return t, nil
 	}
+	t, err := r.targetOfShape(ctx, topic, s)
+	if err == nil {
+		remember(r.known, use, t)
+	}
+	return t, err
+}
+
+// targetOfShape is like target, but does not retain s.
+func (r *registryConverter) targetOfShape(ctx context.Context, topic string, s *sdk.Schema) (*target, error) {
+	shape, err := AppendSchema(append(r.shape[:0], topic...), s)
+	if err != nil { // the format decides whether it supports the schema
+		return r.resolve(ctx, topic, s)
+	}
+	r.shape = shape
+	t := r.shapes[string(shape)]
+	if t != nil {
+		return t, nil
+	}
+	t, err = r.resolve(ctx, topic, s)
+	if err == nil {
+		remember(r.shapes, string(shape), t)
+	}
+	return t, err
+}
+
+// remember adds an entry to a cache, which it clears first if it is full.
+func remember[K comparable, V any](cache map[K]V, key K, value V) {
+	if len(cache) >= schemasMax {
+		clear(cache)
+	}
+	cache[key] = value
+}
+
+// resolve registers a schema, or finds the latest version of its subject.
+func (r *registryConverter) resolve(ctx context.Context, topic string, s *sdk.Schema) (*target, error) {
 	subject, text := r.subject(topic, s), ""
 	if r.register {
 		latest, err := r.latest(ctx, subject)
@@ -206,18 +247,9 @@ func (r *registryConverter) target(ctx context.Context, topic string, s *sdk.Sch
 				return nil, r.nameSubject(ctx, subject, err)
 			}
 		}
-		if len(r.texts) >= schemasMax {
-			clear(r.texts)
-		}
-		r.texts[subject+"\n"+text] = t
+		remember(r.texts, subject+"\n"+text, t)
 	}
-	if len(r.known) >= schemasMax {
-		clear(r.known)
-	}
-	if len(r.registered) >= schemasMax {
-		clear(r.registered)
-	}
-	r.known[use], r.registered[subject] = t, t.codec
+	remember(r.registered, subject, t.codec)
 	return t, nil
 }
 
