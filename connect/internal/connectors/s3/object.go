@@ -22,10 +22,18 @@ type object struct {
 	schema  *sdk.Schema
 	buffer  bytes.Buffer
 	encoder encoder
-	closed  bool
+	state   objectState
 	upload  blob.Upload
 	parts   int
 }
+
+type objectState uint8
+
+const (
+	objectOpen   objectState = iota
+	objectClosed             // the buffer has the end of the object
+	objectStored
+)
 
 // originOf identifies a record. The timestamp distinguishes the records of a recreated topic.
 func originOf(r *sdk.Record) string {
@@ -121,11 +129,11 @@ func (o *object) part(ctx context.Context) error {
 
 // end completes the object. It returns nil when the object is stored.
 func (o *object) end(ctx context.Context) error {
-	if !o.closed {
+	if o.state == objectOpen {
 		if err := o.encoder.close(); err != nil { // writes to memory
 			return err
 		}
-		o.closed = true
+		o.state = objectClosed
 	}
 	release, err := o.claim()
 	if err != nil {

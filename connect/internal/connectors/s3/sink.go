@@ -50,12 +50,12 @@ type partitionState struct {
 	from    sdk.TopicPartition
 	next    int64 // next expected offset
 	safe    int64 // all records before this offset are stored
-	records int64 // number of records since safe
+	records int64 // number of records in the open objects
 	first   time.Time
-	since   time.Time // wall-clock time
-	full    bool
-	objects map[string]*object // keyed by directory
+	since   time.Time          // wall-clock time
+	objects map[string]*object // the open objects, keyed by directory
 	order   []string
+	sealed  []span // in the order of their offsets
 }
 
 func newSink(ctx context.Context, t *sdk.Task, v vendor) (*sink, error) {
@@ -83,7 +83,12 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 		if p == nil || p.from != records[i].From {
 			p = s.partitionOf(&records[i])
 		}
-		if err := s.put(ctx, p, &records[i]); err != nil {
+		err := s.put(ctx, p, &records[i])
+		endsRun := i == len(records)-1 || records[i+1].From != p.from
+		if err == nil && (endsRun || s.hasBacklog(p)) {
+			err = s.store(ctx, p)
+		}
+		if err != nil {
 			return sdk.Partly(i, err)
 		}
 	}
@@ -102,12 +107,11 @@ func (s *sink) partitionOf(r *sdk.Record) *partitionState {
 
 func (s *sink) put(ctx context.Context, p *partitionState, r *sdk.Record) error {
 	if r.Offset < p.next { // an earlier attempt accepted the record, but failed to upload
-		return s.endIfFull(ctx, p)
+		return s.store(ctx, p)
 	}
 	directory, err := s.directory(r)
-	p.full = p.full || s.startsObject(p, r, directory) // commit all objects here, even if that takes several attempts
-	if err := s.endIfFull(ctx, p); err != nil {
-		return err
+	if s.startsObject(p, r, directory) {
+		p.seal()
 	}
 	var o *object
 	if err == nil && directory != "" {
@@ -120,13 +124,14 @@ func (s *sink) put(ctx context.Context, p *partitionState, r *sdk.Record) error 
 	} else if o == nil {
 		s.Skip(*r, "behavior.on.null.values=ignore")
 	}
-	p.next, p.full = r.Offset+1, p.records >= s.flushSize
-	if o != nil {
-		if err := o.part(ctx); err != nil {
-			return err
-		}
+	p.next = r.Offset + 1
+	if p.records >= s.flushSize {
+		p.seal()
 	}
-	return s.endIfFull(ctx, p)
+	if o == nil {
+		return nil
+	}
+	return o.part(ctx)
 }
 
 // startsObject reports whether the open objects of a partition must be completed before a record.
@@ -138,13 +143,6 @@ func (s *sink) startsObject(p *partitionState, r *sdk.Record, directory string) 
 		return !o.accepts(r.Value.Schema) || o.parts >= partsMax-1
 	}
 	return directory != "" && len(p.objects) >= objectsMax
-}
-
-func (s *sink) endIfFull(ctx context.Context, p *partitionState) error {
-	if !p.full {
-		return nil
-	}
-	return s.end(ctx, p)
 }
 
 // directory returns the directory of a record, or "" if the record is skipped.
@@ -219,32 +217,6 @@ func (s *sink) add(p *partitionState, directory string, r *sdk.Record) (*object,
 	return o, nil
 }
 
-// end uploads and completes all open objects of a partition.
-func (s *sink) end(ctx context.Context, p *partitionState) error {
-	// A task that has lost the partition could replace the new owner's object with a shorter object.
-	if len(p.order) > 0 && s.ConfirmAssignment != nil {
-		if err := s.ConfirmAssignment(ctx); err != nil {
-			return err
-		}
-	}
-	errs := concurrent.Each(len(p.order), requestsMax, func(i int) error { return p.objects[p.order[i]].end(ctx) })
-	var failed []string
-	for i, directory := range p.order {
-		if errs[i] != nil {
-			failed = append(failed, directory)
-			continue
-		}
-		s.markCompleted(p.from, p.objects[directory].name)
-		delete(p.objects, directory)
-	}
-	p.order = failed
-	if failed != nil {
-		return concurrent.Worst(errs)
-	}
-	p.safe, p.records, p.full = p.next, 0, false
-	return nil
-}
-
 // Flush returns the offsets up to which records are stored. It completes objects only if scheduled
 // rotation is due.
 func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) {
@@ -252,13 +224,15 @@ func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) 
 	every := s.Config.Millis("rotate.schedule.interval.ms")
 	var due []*partitionState
 	for _, p := range s.partitions { //det:ok the entries are independent
-		if p.full || every > 0 && p.records > 0 && s.Now().Sub(p.since) >= every {
-			p.full = true // some objects may be closed already if the upload fails
+		if every > 0 && s.Now().Sub(p.since) >= every {
+			p.seal()
+		}
+		if len(p.sealed) > 0 {
 			due = append(due, p)
 		}
 	}
 	if err := concurrent.Worst(concurrent.Each(len(due), requestsMax,
-		func(i int) error { return s.end(ctx, due[i]) })); err != nil {
+		func(i int) error { return s.store(ctx, due[i]) })); err != nil {
 		return nil, err
 	}
 	for at, p := range s.partitions { //det:ok the entries are independent
@@ -273,7 +247,7 @@ func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) 
 // Drain implements sdk.Drainer. The following Flush completes the objects.
 func (s *sink) Drain(context.Context) error {
 	for _, p := range s.partitions { //det:ok the entries are independent
-		p.full = p.full || p.records > 0
+		p.seal()
 	}
 	return nil
 }
@@ -284,8 +258,9 @@ func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 	defer cancel()
 	for _, at := range partitions {
 		if p := s.partitions[at]; p != nil {
-			for _, directory := range p.order {
-				p.objects[directory].abort(ctx)
+			p.seal()
+			for _, o := range p.unstored() {
+				o.abort(ctx)
 			}
 		}
 		delete(s.partitions, at)
