@@ -154,6 +154,47 @@ func TestSalesforceSinkRequestBudget(t *testing.T) {
 	}
 }
 
+// TestSalesforceSinkMixedChanges checks that changes of the operation cost few requests, and keep their order.
+func TestSalesforceSinkMixedChanges(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		special  string // the value of one record
+		stored   string
+		requests int
+	}{
+		"valid":     {`{"LastName": "x"}`, "x", 9},
+		"invalid":   {`{"FirstName": "x"}`, "", 21},
+		"reference": {`{"LastName": "@{r0.id}"}`, "@{r0.id}", 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := fakesalesforce.Start(t)
+			b := sdktest.New(t, salesforce.Sink(), upsertConfig(f, "behavior.on.null.values=delete"))
+			var texts, want []string
+			for i := range 200 {
+				key, value := fmt.Sprint("k", i), `{"LastName": "x"}`
+				switch {
+				case i%5 == 4:
+					f.Create(fakes.Row{"Ext__c": key, "LastName": "old"}, 0)
+					value = "null"
+				case i == 51:
+					value = c.special
+				}
+				texts = append(texts, fmt.Sprintf("%q -> %s", key, value))
+				if i != 51 || c.stored != "" {
+					want = append(want, key)
+				}
+			}
+			before, changes := f.Requests()+1, len(f.Changed()) // the task describes the object
+			put(t, b, jsonRecords(t, texts...))
+			expect(t, f.Requests()-before, c.requests)
+			expect(t, column(f.Changed()[changes:], "Ext__c"), strings.Join(want, " "))
+			stored := slices.DeleteFunc(f.Contacts(), func(row fakes.Row) bool { return row["Ext__c"] != "k51" })
+			expect(t, column(stored, "LastName"), c.stored)
+			expect(t, len(f.Contacts())+len(b.Rejected), 160)
+		})
+	}
+}
+
 // TestSalesforceSinkLimits writes and deletes more records than one request and one URL can hold.
 func TestSalesforceSinkLimits(t *testing.T) {
 	t.Parallel()

@@ -126,6 +126,16 @@ func (s *Server) Change(changeType string, values fakes.Row, ids ...string) {
 	s.update(func() { s.change(changeType, values, ids...) })
 }
 
+// Changed returns the present state of the contact of each change, in the order of the changes.
+func (s *Server) Changed() (rows []fakes.Row) {
+	s.update(func() {
+		for _, id := range s.changes {
+			rows = append(rows, maps.Clone(s.contact(id).Row))
+		}
+	})
+	return rows
+}
+
 func (s *Server) contact(id string) *contact {
 	if n, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(id, "003"), "AAA")); err == nil && n >= 0 && n < len(s.contacts) {
 		return s.contacts[n]
@@ -148,6 +158,7 @@ func (s *Server) change(changeType string, values fakes.Row, ids ...string) {
 		row["IsDeleted"] = strconv.FormatBool(strings.TrimPrefix(changeType, "GAP_") == "DELETE")
 		row["LastModifiedDate"], row["SystemModstamp"] = s.now.Format(dateTime), s.now.Format(dateTime)
 	}
+	s.changes = append(s.changes, ids...)
 	s.publishChange(changeType, values, ids)
 }
 

@@ -46,6 +46,7 @@ type Server struct {
 	contacts []*contact
 	jobs     []*job
 	events   []event
+	changes  []string // the ID of the contact of each change
 	schemas  map[string]string
 }
 
@@ -64,6 +65,7 @@ func Start(t testing.TB) *Server {
 	s.route("PATCH composite/sobjects", s.save)
 	s.route("PATCH composite/sobjects/Contact/{external}", s.save)
 	s.route("DELETE composite/sobjects", s.remove)
+	s.route("POST composite", s.composite)
 	s.route("POST jobs/query", s.createJob)
 	s.route("GET jobs/query/{job}", s.jobState)
 	s.route("GET jobs/query/{job}/results", s.jobResults)

@@ -24,7 +24,7 @@ type saveResult struct {
 }
 
 // send makes one attempt to write the unfinished rows. It stops at the first invalid row if that row may
-// fail the task. Unless it returns an error, it marks at least one row as done or invalid, finds a record
+// fail the task. Unless it returns an error, it marks at least one row as done, invalid or separate, finds a record
 // ID, or removes fields from a row.
 func (s *sink) send(ctx context.Context, all []*row) error {
 	var rows, unresolved []*row
@@ -45,6 +45,11 @@ func (s *sink) send(ctx context.Context, all []*row) error {
 	if len(unresolved) > 0 {
 		return s.resolve(ctx, unresolved)
 	}
+	parts := s.subrequests(rows)
+	if parts != nil {
+		return s.sendComposite(ctx, parts)
+	}
+	rows = firstRun(rows)
 	var results []saveResult
 	method, resource, body := s.request(rows)
 	if err := s.api.decode(ctx, hosted.Request{Method: method, URL: resource, Body: body, Header: s.assignment(rows[0].operation)}, &results); err != nil {
@@ -56,12 +61,14 @@ func (s *sink) send(ctx context.Context, all []*row) error {
 	return s.settle(rows, results)
 }
 
+const assignmentHeader = "Sforce-Auto-Assign"
+
 // assignment returns the header that decides whether the assignment rules run. Without it, any update
 // of a lead, a case or an account could change its owner.
 func (s *sink) assignment(operation string) http.Header {
 	rules := s.Config.Lower(assignmentKey)
 	run := rules == "all" || rules == opInsert && operation == opInsert
-	return http.Header{"Sforce-Auto-Assign": {strings.ToUpper(strconv.FormatBool(run))}}
+	return http.Header{assignmentHeader: {strings.ToUpper(strconv.FormatBool(run))}}
 }
 
 func (s *sink) request(rows []*row) (method, resource string, body any) {

@@ -36,6 +36,8 @@ type row struct {
 	key, id string
 	fields  map[string]any
 	done    bool
+	// separate means that a composite request with this row has been rolled back.
+	separate bool
 	// err is the reason why the record cannot be written.
 	err error
 }

@@ -181,6 +181,12 @@ func explain(body []byte) (code, message string) {
 	return "", "" // the error then quotes the body
 }
 
+// root returns the path of the API version, which ends with a slash.
+func (s *session) root() string {
+	version := strings.Replace(strings.TrimPrefix(s.config.Text(versionKey), "v"), "latest", defaultVersion, 1)
+	return "/services/data/v" + version + "/"
+}
+
 // do sends a request. Its URL is relative to the root of the API version, unless it starts with a
 // slash.
 func (s *session) do(ctx context.Context, r hosted.Request) (*hosted.Response, error) {
@@ -188,8 +194,7 @@ func (s *session) do(ctx context.Context, r hosted.Request) (*hosted.Response, e
 		return nil, err
 	}
 	if !strings.HasPrefix(r.URL, "/") {
-		version := strings.Replace(strings.TrimPrefix(s.config.Text(versionKey), "v"), "latest", defaultVersion, 1)
-		r.URL = "/services/data/v" + version + "/" + r.URL
+		r.URL = s.root() + r.URL
 	}
 	r.URL = s.instance + r.URL
 	resp, err := s.rest.Do(ctx, r)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
@@ -81,7 +80,7 @@ func (s *sink) describe(ctx context.Context) error {
 	return nil
 }
 
-// Put writes consecutive records with the same operation and distinct keys in one request.
+// Put divides the records into batches with distinct keys, so one query can find the record IDs of a batch.
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 	var batch []*row
 	keys, keyBytes, described := map[string]bool{}, 0, false
@@ -105,8 +104,10 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 			r, described = s.parse(record), true
 		}
 		key, size := strings.ToLower(r.key), len(url.QueryEscape(quote(r.key)+","))
-		mixed := r.err == nil && slices.ContainsFunc(batch, func(other *row) bool { return !other.done && other.err == nil && other.operation != r.operation })
-		if mixed || len(batch) >= batchMax || key != "" && keys[key] || keyBytes+size > lookupBytesMax {
+		if s.external != nil && key != "" {
+			key = strings.ToLower(s.normalize(r.key))
+		}
+		if len(batch) >= batchMax || (key != "" && keys[key]) || keyBytes+size > lookupBytesMax {
 			if err := flush(i); err != nil {
 				return err
 			}
