@@ -62,6 +62,13 @@ func (e Encoder) appendUnion(to []byte, t *schema.AvroType, s *sdk.Schema, value
 			chosen, s, value = v.Schema.Fields[at].Name, v.Schema.Fields[at].Schema, v.Values[at]
 		}
 	}
+	if len(t.Branches) == 2 && t.Branches[0].Kind == "null" && value != nil { // only one branch can match
+		out, err := e.Append(avrobin.AppendLong(to, 1), t.Branches[1], s, value)
+		if err != nil {
+			return to, err
+		}
+		return out, nil
+	}
 	var last error
 	for rank := range otherBranch + 1 {
 		for i, b := range t.Branches {

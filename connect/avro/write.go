@@ -43,6 +43,14 @@ func (e Encoder) Append(to []byte, t *schema.AvroType, s *sdk.Schema, value any)
 		return e.appendLogical(to, t, s, value)
 	}
 	switch v := value.(type) {
+	case string: // a cast would allocate
+		if t.Kind == "string" && utf8.ValidString(v) {
+			return avrobin.AppendBytes(to, v), nil
+		}
+	case int64:
+		if t.Kind == "long" {
+			return avrobin.AppendLong(to, v), nil
+		}
 	case time.Time:
 		value = sdk.TimeNumber(s, v)
 		if t.Kind == "string" {

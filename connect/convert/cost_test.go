@@ -14,7 +14,8 @@ func TestAllocations(t *testing.T) {
 		class, sample string
 		write, read   float64
 	}{
-		{"avro", "wide-schemaless", 4, 3},
+		{"avro", "wide", 0.1, 3},
+		{"avro", "wide-schemaless", 3, 3},
 		{"jsonschema", "wide", 7, 2},
 		{"jsonschema", "wide-schemaless", 9, 2},
 		{"protobuf", "wide", 0.1, 2},

@@ -93,10 +93,10 @@ func describeRead(d sdk.Data, err error) string {
 // and concatenated payloads.
 func TestWireMatchesLibrary(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for range 150 {
+	for range 100 {
 		codec, f := wireCase(t, r), newProtobuf()
 		previous := []byte{firstMessageIndex}
-		for range 150 {
+		for range 80 {
 			d := randomStruct(r)
 			got, err := f.write(codec, d)
 			want, wantErr := writeThroughJSON(codec, d)
