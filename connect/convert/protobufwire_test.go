@@ -20,11 +20,11 @@ func newProtobuf() *protobufFormat {
 	return newProtobufFormat(c).(*protobufFormat)
 }
 
-// wireCase is a schema with a field a of a random type, and other fields around it.
-func wireCase(t *testing.T, r *rand.Rand) *serde.Codec {
+// wireCase is a schema with a field a, and other fields around it. Consecutive serial numbers give each type.
+func wireCase(t *testing.T, r *rand.Rand, serial int) *serde.Codec {
 	types := strings.Fields("bool int32 int64 uint32 uint64 sint32 sint64 fixed32 fixed64 sfixed32 sfixed64 " +
 		"float double string bytes E Inner google.protobuf.Timestamp google.protobuf.Duration")
-	kind, label := pick(r, types...), pick(r, "", "optional ", "repeated ", "repeated ")
+	kind, label := types[serial%len(types)], pick(r, "", "optional ", "repeated ", "repeated ")
 	options := fmt.Sprintf(` [(confluent.field_meta) = {params: [{key: "connect.name", value: %q},
 		{key: "connect.type", value: "int8"}]}]`, pick(r, sdk.DateName, sdk.TimeName, "other"))
 	field := label + kind + " a = 3" + pick(r, "", "", options) + ";"
@@ -93,8 +93,8 @@ func describeRead(d sdk.Data, err error) string {
 // and concatenated payloads.
 func TestWireMatchesLibrary(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for range 100 {
-		codec, f := wireCase(t, r), newProtobuf()
+	for serial := range 114 {
+		codec, f := wireCase(t, r, serial), newProtobuf()
 		previous := []byte{firstMessageIndex}
 		for range 80 {
 			d := randomStruct(r)
