@@ -60,7 +60,8 @@ func (s *Server) composite(w http.ResponseWriter, r *http.Request) {
 	fakes.Respond(w, http.StatusOK, fakes.Object{"compositeResponse": results})
 }
 
-func (s *Server) serveSubrequest(part subrequest) *httptest.ResponseRecorder {
+// subresources returns the routes of subrequests. Their handlers run with the mutex held.
+func (s *Server) subresources() *http.ServeMux {
 	const root = " /services/data/{version}/"
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST"+root+"composite/sobjects", s.save)
@@ -69,12 +70,16 @@ func (s *Server) serveSubrequest(part subrequest) *httptest.ResponseRecorder {
 	mux.HandleFunc("DELETE"+root+"composite/sobjects", s.remove)
 	mux.HandleFunc("DELETE"+root+"sobjects/Contact/{id}", s.removeOne)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { notFound(w) })
+	return mux
+}
+
+func (s *Server) serveSubrequest(part subrequest) *httptest.ResponseRecorder {
 	body := reference.ReplaceAll(part.Body, []byte("a result"))
 	r, response := httptest.NewRequest(part.Method, part.URL, bytes.NewReader(body)), httptest.NewRecorder()
 	for _, name := range slices.Sorted(maps.Keys(part.HTTPHeaders)) {
 		r.Header.Set(name, part.HTTPHeaders[name])
 	}
-	mux.ServeHTTP(response, r)
+	s.parts.ServeHTTP(response, r)
 	return response
 }
 
@@ -90,9 +95,11 @@ func (s *Server) removeOne(w http.ResponseWriter, r *http.Request) {
 
 // savepoint returns a function that undoes the later changes of contacts.
 func (s *Server) savepoint() (rollBack func()) {
-	contacts, events, changes := make([]*contact, len(s.contacts)), len(s.events), len(s.changes)
-	for i, c := range s.contacts {
-		contacts[i] = &contact{maps.Clone(c.Row), c.visible}
+	contacts, events, changes := len(s.contacts), len(s.events), len(s.changes)
+	return func() {
+		for _, c := range slices.Backward(s.changes[changes:]) {
+			s.contact(c.id).Row = c.before
+		}
+		s.contacts, s.events, s.changes = s.contacts[:contacts], s.events[:events], s.changes[:changes]
 	}
-	return func() { s.contacts, s.events, s.changes = contacts, s.events[:events], s.changes[:changes] }
 }

@@ -126,11 +126,17 @@ func (s *Server) Change(changeType string, values fakes.Row, ids ...string) {
 	s.update(func() { s.change(changeType, values, ids...) })
 }
 
+// change is an entry in the history of the contacts.
+type change struct {
+	id     string
+	before fakes.Row
+}
+
 // Changed returns the present state of the contact of each change, in the order of the changes.
 func (s *Server) Changed() (rows []fakes.Row) {
 	s.update(func() {
-		for _, id := range s.changes {
-			rows = append(rows, maps.Clone(s.contact(id).Row))
+		for _, c := range s.changes {
+			rows = append(rows, maps.Clone(s.contact(c.id).Row))
 		}
 	})
 	return rows
@@ -153,12 +159,12 @@ func (s *Server) create(values fakes.Row) string {
 func (s *Server) change(changeType string, values fakes.Row, ids ...string) {
 	for _, id := range ids {
 		row := s.contact(id).Row
+		s.changes = append(s.changes, change{id, maps.Clone(row)})
 		maps.Copy(row, values)
 		maps.DeleteFunc(row, func(_, text string) bool { return text == "" })
 		row["IsDeleted"] = strconv.FormatBool(strings.TrimPrefix(changeType, "GAP_") == "DELETE")
 		row["LastModifiedDate"], row["SystemModstamp"] = s.now.Format(dateTime), s.now.Format(dateTime)
 	}
-	s.changes = append(s.changes, ids...)
 	s.publishChange(changeType, values, ids)
 }
 

@@ -28,8 +28,8 @@ const (
 
 // Server is the fake.
 type Server struct {
-	URL string
-	mux *http.ServeMux
+	URL        string
+	mux, parts *http.ServeMux
 
 	mu      sync.Mutex
 	now     time.Time
@@ -46,7 +46,7 @@ type Server struct {
 	contacts []*contact
 	jobs     []*job
 	events   []event
-	changes  []string // the ID of the contact of each change
+	changes  []change
 	schemas  map[string]string
 }
 
@@ -66,6 +66,7 @@ func Start(t testing.TB) *Server {
 	s.route("PATCH composite/sobjects/Contact/{external}", s.save)
 	s.route("DELETE composite/sobjects", s.remove)
 	s.route("POST composite", s.composite)
+	s.parts = s.subresources()
 	s.route("POST jobs/query", s.createJob)
 	s.route("GET jobs/query/{job}", s.jobState)
 	s.route("GET jobs/query/{job}/results", s.jobResults)
