@@ -71,6 +71,7 @@ func (s *Standalone) run(ctx context.Context, h *service.Host) error {
 	offsetLog, err := journal.Open(ctx, journal.Config{
 		Topic: set.Text("offset.storage.topic"), Partitions: int32(set.Number("offset.storage.partitions")), Replicas: int16(set.Number("offset.storage.replication.factor")),
 		Client: h.Client, Clock: h.Clock, Logger: h.Logger, Health: h, Reloading: h.Reloading, Replaced: fail, Take: offsets.Take,
+		Rest: journal.OffsetsRest,
 	})
 	if err != nil {
 		return err

@@ -35,6 +35,9 @@ const version = "4.3.1"
 // connectBackoff is the delay between attempts to reach the cluster at startup.
 const connectBackoff = time.Second
 
+// heapHeadroom is the value of service.Definition.HeapHeadroom. A worker has a small heap, and each batch is garbage.
+const heapHeadroom = 64 << 20
+
 // Service returns the definition of a distributed worker with the given connectors.
 func Service(connectors worker.Connectors) service.Definition { return ServiceWith(connectors, nil) }
 
@@ -43,7 +46,8 @@ func ServiceWith(connectors worker.Connectors, builtin *Tables) service.Definiti
 	return service.Definition{
 		Name: "connect", About: "a Kafka Connect worker with connectors written in Go", Port: 8083, Settings: settings(), Rights: requiredACLs,
 		GroupSetting: "group.id", StopWaitSetting: "task.shutdown.graceful.timeout.ms", SecondUser: tablesUser(),
-		Run: func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors, builtin) },
+		HeapHeadroom: heapHeadroom,
+		Run:          func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors, builtin) },
 	}
 }
 
@@ -168,26 +172,27 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors, bui
 	levels := newLevels(h, state, connectors)
 	logger := levels.Logger()
 	ran := hasRun(ctx, client, set.Text("status.storage.topic")) // with an empty offsets topic, source connectors would start from the beginning
-	open := func(kind string, partitions int64, take func(key, value []byte, at int64)) (*journal.Journal, error) {
+	type taker = func(key, value []byte, at int64)
+	open := func(kind string, partitions int64, rest time.Duration, take taker) (*journal.Journal, error) {
 		return journal.Open(ctx, journal.Config{
 			Topic: set.Text(kind + ".storage.topic"), Partitions: int32(partitions), Replicas: int16(set.Number(kind + ".storage.replication.factor")),
 			Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger, Health: h, Replaced: fail, Take: take,
-			Reloading: h.Reloading || ran,
+			Reloading: h.Reloading || ran, Rest: rest,
 		})
 	}
 	guard := &drillGuard{clusterID: clusterID, state: state}
-	configLog, err := open("config", 1, guard.takeConfig)
+	configLog, err := open("config", 1, 0, guard.takeConfig)
 	if err != nil {
 		return err
 	}
 	if configLog.Partitions != 1 {
 		return fmt.Errorf("topic %s has %d partitions: the configuration topic must have exactly one", configLog.Topic, configLog.Partitions)
 	}
-	statusLog, err := open("status", set.Number("status.storage.partitions"), state.TakeStatus)
+	statusLog, err := open("status", set.Number("status.storage.partitions"), 0, state.TakeStatus)
 	if err != nil {
 		return err
 	}
-	offsetLog, err := open("offset", set.Number("offset.storage.partitions"), offsets.Take)
+	offsetLog, err := open("offset", set.Number("offset.storage.partitions"), journal.OffsetsRest, offsets.Take)
 	if err != nil {
 		return err
 	}

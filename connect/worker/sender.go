@@ -129,8 +129,8 @@ func (s *sender) send(ctx context.Context, r *kgo.Record, done func(err error, a
 	return alone, nil
 }
 
-// stopLingering makes the client send its batches immediately. No record can join them while the
-// window is full.
+// stopLingering makes the client send its batches immediately. It is for times at which no record can join them,
+// as while the window is full.
 func (s *sender) stopLingering(ctx context.Context) {
 	canceled, cancel := context.WithCancel(ctx)
 	cancel()

@@ -190,6 +190,9 @@ func (s *sourceRun) deliverAll(ctx context.Context, records []sdk.Record) (moved
 		}
 		moved++
 	}
+	if s.nextPoll > s.Clock.Mono() { // no record follows during the pause
+		s.stopLingering(ctx)
+	}
 	return moved, nil
 }
 

@@ -36,7 +36,8 @@ const (
 	deliveryTimeout = 30 * time.Second
 )
 
-// Config configures a Journal. All fields except Replicas, CloseClient, Health, Reloading and Replaced are required.
+// Config configures a Journal. All fields except Replicas, CloseClient, Health, Reloading, Replaced and Rest are
+// required.
 type Config struct {
 	Topic      string
 	Partitions int32
@@ -53,6 +54,8 @@ type Config struct {
 	// Replaced, if set, is called when Run stops because the topic was recreated or truncated. The state
 	// that Take has built is then wrong, and the caller must discard it and the Journal.
 	Replaced func(error)
+	// Rest is statetopic.Config.Rest.
+	Rest time.Duration
 	// Take receives each record and its offset, one record at a time. A nil value is a tombstone.
 	Take func(key, value []byte, at int64)
 }
@@ -69,6 +72,10 @@ type Journal struct {
 	committing bool        // a commit of the last transaction was attempted
 }
 
+// OffsetsRest is the Rest of the offsets topic. A capture writes to that topic before each batch, and a task that needs
+// the latest offsets calls Barrier.
+const OffsetsRest = 500 * time.Millisecond
+
 // segmentBytes limits the uncompacted records that a starting worker reads from each partition.
 const segmentBytes = "67108864"
 
@@ -83,7 +90,7 @@ func Open(ctx context.Context, c Config) (*Journal, error) {
 			j.client, err = c.Client(append(producerOpts(), opts...)...)
 			return j.client, err
 		},
-		Apply: keys.apply, Rebuilder: keys, Configs: map[string]string{"segment.bytes": segmentBytes},
+		Apply: keys.apply, Rebuilder: keys, Rest: c.Rest, Configs: map[string]string{"segment.bytes": segmentBytes},
 	})
 	if err != nil {
 		return nil, err

@@ -3,7 +3,6 @@ package connector
 import (
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -18,9 +17,6 @@ import (
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/service"
 )
-
-// connectGCPercent makes garbage collection less frequent. Connectors have a small heap.
-const connectGCPercent = 200
 
 // RunCommand returns the command "connect run", which runs connectors in this process. The
 // custom connectors are available in addition to the built-in connectors.
@@ -71,9 +67,6 @@ connect-standalone.properties. Offsets are stored in the Kafka cluster.`,
 			return err
 		}
 		run.Progress = progress(a)
-		if a.Getenv("GOGC") == "" {
-			debug.SetGCPercent(connectGCPercent)
-		}
 		process := serve.NewProcess(a, &def)
 		process.Unlisted = true // the exit status reports a failure
 		if err := process.Run(&def, settings, warnings); err != nil && !errors.Is(err, connect.ErrIdle) {

@@ -55,6 +55,9 @@ type Config struct {
 	Reloading bool
 	// ReadsMirror makes Prepare accept a read-only mirror topic although Reloading is set.
 	ReadsMirror bool
+	// Rest is how long the reader pauses at the end of the topic, so that frequent writes share a fetch. The state
+	// can lag by twice that time. Await, Barrier and CatchUp end the pause.
+	Rest time.Duration
 }
 
 // Reader follows a state topic. Except for Prepare and Run, its methods may be called concurrently.
@@ -72,6 +75,8 @@ type Reader struct {
 
 	mu        sync.Mutex
 	positions map[int32]*position
+	waiters   int                // the callers that wait for records
+	endRest   context.CancelFunc // ends the latest rest; nil before the first
 }
 
 // position is the progress of a Reader in one partition.
@@ -121,6 +126,7 @@ func (r *Reader) Run(ctx context.Context) error {
 		fetches := r.client.PollFetches(ctx)
 		r.handleErrors(ctx, fetches)
 		fetches.EachPartition(r.read)
+		r.rest(ctx, fetches)
 	}
 	return context.Cause(r.valid)
 }

@@ -42,6 +42,7 @@ type WriteFunc func(context.Context) (Offsets, error)
 
 // Await returns when the visible state includes all records before the given offsets.
 func (r *Reader) Await(ctx context.Context, offsets Offsets) error {
+	defer r.hurry()()
 	for _, partition := range slices.Sorted(maps.Keys(offsets)) {
 		for next, progress := r.Position(partition); next < offsets[partition]; next, progress = r.Position(partition) {
 			select {
@@ -127,6 +128,7 @@ func (r *Reader) CatchUp(ctx context.Context, barrier WriteFunc) error {
 // reach returns nil when the visible state includes all records before ends. It calls
 // onStall whenever no record has arrived for stallTimeout.
 func (r *Reader) reach(ctx context.Context, ends []int64, onStall func() error) error {
+	defer r.hurry()()
 	for stalls := 0; ; {
 		progress := r.behind(ends)
 		if progress == nil || r.valid.Err() != nil {
