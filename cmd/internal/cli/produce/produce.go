@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
+	"github.com/moldau/moldau/cmd/internal/node/headroom"
 	"github.com/moldau/moldau/internal/client/clikit"
 	"github.com/moldau/moldau/internal/client/kafkaclient/batchsize"
 	"github.com/moldau/moldau/internal/client/kafkaclient/compression"
@@ -36,6 +37,8 @@ type producer struct {
 	nulls         bool           // --null was given, possibly as an empty string
 	batchBytes    *atomic.Int32  // the client library's maximum batch size
 	compressor    kgo.Compressor // nil for no compression
+	lines         slab[outgoing]
+	records       slab[kgo.Record]
 	rejections    *rejections
 	separated     bool // at least one line contained the separator
 	encoding      schema.Encoding
@@ -111,6 +114,9 @@ func Command(a *clikit.App) *cobra.Command {
 		}
 		defer w.large.close()
 		defer w.retry.close()
+		if a.Getenv("GOGC") == "" {
+			headroom.Keep(heapHeadroom)
+		}
 		return produce(ctx, a, w, headers)
 	}
 	return c
@@ -230,7 +236,8 @@ func produce(ctx context.Context, a *clikit.App, w *writer, headers []kgo.Record
 
 // outgoing converts a line to a record, or sets the reason why the line is skipped.
 func (p *producer) outgoing(line inputLine, limit int, headers []kgo.RecordHeader) *outgoing {
-	o := &outgoing{line: line.number}
+	o := p.lines.next()
+	o.line = line.number
 	if line.text == nil {
 		o.why = fmt.Sprintf("has %d bytes, but the maximum request size is %d", line.length, lineLenMax)
 		return o
@@ -280,7 +287,8 @@ func (p *producer) readsJSON() bool { return p.encodeValue != nil || p.inputForm
 // record converts a line to a record. The text of an error completes a sentence that starts with
 // "line N".
 func (p *producer) record(line []byte) (_ *kgo.Record, err error) {
-	r := &kgo.Record{Topic: p.topic, Value: line, Partition: p.partition}
+	r := p.records.next()
+	r.Topic, r.Value, r.Partition = p.topic, line, p.partition
 	if p.keySeparator != "" {
 		if key, value, ok := bytes.Cut(line, []byte(p.keySeparator)); ok {
 			r.Key, r.Value, p.separated = key, value, true

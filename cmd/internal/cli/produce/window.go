@@ -15,6 +15,8 @@ const (
 	groupLinesMax, groupBytesMax = 1000, 256 << 10
 	// windowLinger is how long the first record of a window waits for more records.
 	windowLinger = 10 * time.Millisecond
+	// heapHeadroom is how much the producer allocates between two garbage collections. Each window is garbage.
+	heapHeadroom = 4 * windowBytesMax
 )
 
 // outgoing is a line that is being written, together with its result.
@@ -38,6 +40,21 @@ func (o *outgoing) bytes() int {
 		n += len(h.Key) + len(h.Value)
 	}
 	return n
+}
+
+// slabLen is the number of values in one allocation. It is small, because one value keeps all their lines alive.
+const slabLen = 16
+
+// slab allocates several values at a time.
+type slab[T any] []T
+
+func (s *slab[T]) next() *T {
+	if len(*s) == 0 {
+		*s = make([]T, slabLen)
+	}
+	value := &(*s)[0]
+	*s = (*s)[1:]
+	return value
 }
 
 // group holds consecutive lines that are passed to gather together.

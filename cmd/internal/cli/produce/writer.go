@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -141,7 +142,11 @@ func (w *writer) send(ctx context.Context, client *kgo.Client, records []*outgoi
 		return nil, nil
 	}
 	w.p.rejections.reset()
+	now := time.Now() // the library would read the clock for each record
 	for _, o := range records {
+		if o.record.Timestamp.IsZero() {
+			o.record.Timestamp = now
+		}
 		client.Produce(ctx, o.record, func(_ *kgo.Record, err error) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
