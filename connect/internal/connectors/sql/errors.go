@@ -28,6 +28,9 @@ func isDuplicate(err error) bool {
 // errConflict is the finding of verifyKeys that an upsert has replaced another row.
 var errConflict = errors.New("the row conflicts with another row in a unique index")
 
+const conflictRemedy = "If a connector has crashed, this may be a repeated change that newer rows contradict: " +
+	"drop the constraint until the task has caught up"
+
 // isConflict reports whether a row violates a unique index or a foreign key. Unlike other errors, that depends on the
 // other rows.
 func isConflict(err error) bool {

@@ -248,6 +248,9 @@ func (s *sink) reject(ctx context.Context, r *row, err error) error {
 	if r.superseded { // the delete that follows makes the table right
 		return nil
 	}
+	if s.mode == "upsert" && isConflict(err) {
+		err = rowError{fmt.Errorf("%w. %s", err, conflictRemedy)}
+	}
 	return s.Reject(ctx, *r.record, s.withWidening(r, err))
 }
 
