@@ -131,6 +131,10 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 	if to, ok := s.to.(sdk.Concurrent); ok {
 		s.lanes = max(to.PutsMax(), 1)
 	}
+	_, printsJSON := s.to.(sdk.JSONPrinter)
+	if printsJSON && s.chain.IsEmpty() {
+		s.value = convert.AsText(s.value)
+	}
 	if s.table, _ = s.to.(tabletask.Sink); s.table != nil {
 		if err := s.resumeTable(ctx); err != nil {
 			return err

@@ -58,6 +58,9 @@ type link struct {
 // Chain applies a sequence of transforms to records. It is not safe for concurrent use.
 type Chain struct{ links []link }
 
+// IsEmpty reports whether the chain has no transforms.
+func (c *Chain) IsEmpty() bool { return len(c.links) == 0 }
+
 // Apply transforms a record. It returns false if the record is dropped.
 func (c *Chain) Apply(r *sdk.Record) (bool, error) {
 	for i := range c.links {

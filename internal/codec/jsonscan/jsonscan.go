@@ -79,16 +79,16 @@ func (s *Scanner) More(closer byte) bool {
 
 // Name consumes the name of a member and its colon.
 func (s *Scanner) Name() []byte {
-	if !s.atName() {
+	if !s.AtName() {
 		return nil
 	}
 	name := s.Str()
-	s.colon()
+	s.Colon()
 	return name
 }
 
-// atName fails unless a name follows.
-func (s *Scanner) atName() bool {
+// AtName fails unless a name follows.
+func (s *Scanner) AtName() bool {
 	if s.Peek() != '"' {
 		s.Malformed("the name of a field")
 		return false
@@ -96,7 +96,8 @@ func (s *Scanner) atName() bool {
 	return true
 }
 
-func (s *Scanner) colon() {
+// Colon consumes the colon after a name.
+func (s *Scanner) Colon() {
 	if s.Peek() != ':' {
 		s.Malformed("a colon")
 		return

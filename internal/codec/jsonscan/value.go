@@ -89,9 +89,9 @@ func (s *Scanner) object(f Form, depth int) map[string]any {
 		value any
 	}
 	members := make([]member, 0, 16)
-	for more := !s.tooDeep(depth) && s.Open('}'); more && s.atName(); more = s.More('}') {
+	for more := !s.tooDeep(depth) && s.Open('}'); more && s.AtName(); more = s.More('}') {
 		name := s.Text()
-		s.colon()
+		s.Colon()
 		members = append(members, member{name, s.value(f, depth+1)})
 	}
 	object := make(map[string]any, len(members))

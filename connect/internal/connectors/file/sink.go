@@ -206,6 +206,9 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 	return s.flushBuffers()
 }
 
+// PrintsJSON implements sdk.JSONPrinter.
+func (*sink) PrintsJSON() {}
+
 // appendLine appends a value and a line break. Strings and bytes are written unchanged.
 func appendLine(to []byte, d sdk.Data) (line []byte, err error) {
 	switch v := d.Value.(type) {
