@@ -20,7 +20,7 @@ const connectorsWarmMin, connectorsWarmMax = 3, 10
 func (s *session) connectors(ctx context.Context) (err error) {
 	c := &connectors.Config{
 		Cases: s.cases, Rounds: s.rounds, Retries: s.retries, Scale: s.scale, OthersMax: s.othersMax,
-		Warm: s.warm, Binary: s.binary, Dir: s.data,
+		Warm: s.warm, Binary: s.binary, Baseline: s.baselineBinary, Dir: s.data,
 	}
 	c.Warm.Min /= connectorsWarmMin
 	c.Warm.Max = max(c.Warm.Max/connectorsWarmMax, c.Warm.Min)

@@ -39,6 +39,7 @@ type Config struct {
 	Emit            func(Result) error
 
 	Binary, Dir      string // Moldau's binary, and a directory for files
+	Baseline         string // the binary of an earlier revision, or empty
 	Broker, Postgres *peer.Server
 	Workers          map[string]*peer.Server // by system
 	// The measured programs connect to these addresses, which may add a delay.
@@ -78,6 +79,7 @@ func jobs() []job {
 		{"file-schemas", file, 0.5, 300_000, fileSink(true)},
 		{"file-plain", file, 0.5, 300_000, fileSink(false)},
 		{"live-capture", "Debezium", 1, 10 * captureRate, capture},
+		{"twenty-queries", baseline, 0.5, 10 * queryRate, trickle},
 		{"produce", kcat, 1, 2_000_000, produce},
 		{"consume", kcat, 1, 2_000_000, consume(false)},
 		{"consume-json", kcat, 1, 2_000_000, consume(true)},
@@ -119,7 +121,7 @@ func (c *Config) Run(ctx context.Context) (results []Result, err error) {
 	}
 	defer c.database.Close(ctx)
 	for _, j := range jobs() {
-		if !slices.Contains(c.Cases, j.name) {
+		if !slices.Contains(c.Cases, j.name) || j.peer == baseline && c.Baseline == "" {
 			continue
 		}
 		more, err := c.compare(ctx, j)
@@ -167,7 +169,7 @@ func (c *Config) compare(ctx context.Context, j job) (results []Result, err erro
 }
 
 func (c *Config) warm(ctx context.Context, j job, system string, run runner) error {
-	if j.peer == kcat { // each run is a new process
+	if j.peer == kcat || j.peer == baseline { // each run is a new process
 		return nil
 	}
 	return c.Warm.Run(j.peer+" for "+j.name, system == Peer, "µs per record", func() (float64, float64, error) {
