@@ -2,8 +2,11 @@ package sql
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"uuid"
+
+	"github.com/moldau/moldau/connect/internal/connectors/internal/tabular"
 )
 
 // extent says which changes a table with dependent rows receives.
@@ -11,8 +14,8 @@ type extent int
 
 const (
 	allChanges extent = iota
-	// lastChanges omits each change that a later change replaces. After a crash, the older changes are delivered again,
-	// and can conflict with the newer rows that the table already has.
+	// lastChanges omits each change that a later change replaces. It is for a transaction that may have been committed
+	// although it failed, so that its older changes conflict with its own result.
 	lastChanges
 )
 
@@ -65,6 +68,17 @@ func link(rows []*row, reduce bool) []*row {
 // replaces reports whether r leaves nothing of an earlier row with the same key.
 func (r *row) replaces(earlier *row) bool {
 	return r.deletes || (!earlier.deletes && r.layout == earlier.layout && r.isWhole())
+}
+
+// isReplaced reports whether one of the later rows determines all values of the same key. They may not be bound.
+func (s *sink) isReplaced(r *row, later []*row) bool {
+	keys := len(r.keys)
+	isUnavailable := func(value any) bool { return tabular.IsPlaceholder(value, s.placeholder) }
+	return keys > 0 && slices.ContainsFunc(later, func(o *row) bool {
+		isSameRow := o.table == r.table && slices.Equal(o.keys, r.keys) &&
+			reflect.DeepEqual(o.values[:keys], r.values[:keys])
+		return isSameRow && o.replaces(r) && !slices.ContainsFunc(o.values[keys:len(o.columns)], isUnavailable)
+	})
 }
 
 // keyOf returns a comparable value for the key of a row.

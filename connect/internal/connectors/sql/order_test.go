@@ -153,6 +153,23 @@ func TestRepeatedChanges(t *testing.T) {
 	})
 }
 
+// TestConflictOmitsOnlyItsChange checks that a trigger sees the changes around one that a later change replaces.
+func TestConflictOmitsOnlyItsChange(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.do(t, "CREATE TABLE watched (id BIGINT PRIMARY KEY, n BIGINT UNIQUE)")
+		db.audit(t)
+		var log changeLog
+		for _, change := range [][2]int64{{1, 10}, {1, 11}, {2, 20}, {2, 11}, {2, 21}, {1, 12}} {
+			log.add("watched", change[0], map[string]any{"n": change[1]})
+		}
+		b := db.putWithin(t, log, 150)
+		got := db.rows(t, "SELECT n FROM audit ORDER BY at")
+		if strings.ReplaceAll(got, "\n", "") != "10|11|20|21|12|" || len(b.Skipped()) != 1 || len(b.Rejected) > 0 {
+			t.Errorf("the trigger saw %s; skipped %v, rejected %v", got, b.Skipped(), b.Rejected)
+		}
+	})
+}
+
 // TestSupersededEvents checks that an event with lost values releases its foreign key, but inserts no row and is
 // never rejected.
 func TestSupersededEvents(t *testing.T) {
@@ -200,21 +217,27 @@ func TestLiteralsStayText(t *testing.T) {
 	}
 }
 
+// audit makes triggers copy the column n of each change in the table watched to the table audit.
+func (d *database) audit(t *testing.T) {
+	t.Helper()
+	d.do(t, "CREATE TABLE audit (at "+map[string]string{"postgresql": "SERIAL", "mariadb": "SERIAL",
+		"sqlite": "INTEGER"}[d.name]+" PRIMARY KEY, n BIGINT)")
+	for event, value := range map[string]string{"INSERT": "NEW.n", "UPDATE": "NEW.n", "DELETE": "-OLD.n"} {
+		body := "BEGIN INSERT INTO audit (n) VALUES (" + value + "); END"
+		if d.name == "postgresql" {
+			d.do(t, "CREATE FUNCTION on_"+event+"() RETURNS trigger LANGUAGE plpgsql AS $$"+strings.Replace(body,
+				"END", "RETURN NULL; END", 1)+"$$")
+			body = "EXECUTE FUNCTION on_" + event + "()"
+		}
+		d.do(t, "CREATE TRIGGER on_"+event+" AFTER "+event+" ON watched FOR EACH ROW "+body)
+	}
+}
+
 // TestTriggerOrder checks that a trigger sees every change, in the order of the records.
 func TestTriggerOrder(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.do(t, "CREATE TABLE watched (id BIGINT PRIMARY KEY, n BIGINT)")
-		db.do(t, "CREATE TABLE audit (at "+map[string]string{"postgresql": "SERIAL", "mariadb": "SERIAL",
-			"sqlite": "INTEGER"}[db.name]+" PRIMARY KEY, n BIGINT)")
-		for event, value := range map[string]string{"INSERT": "NEW.n", "UPDATE": "NEW.n", "DELETE": "-OLD.n"} {
-			body := "BEGIN INSERT INTO audit (n) VALUES (" + value + "); END"
-			if db.name == "postgresql" {
-				db.do(t, "CREATE FUNCTION on_"+event+"() RETURNS trigger LANGUAGE plpgsql AS $$"+strings.Replace(body,
-					"END", "RETURN NULL; END", 1)+"$$")
-				body = "EXECUTE FUNCTION on_" + event + "()"
-			}
-			db.do(t, "CREATE TRIGGER on_"+event+" AFTER "+event+" ON watched FOR EACH ROW "+body)
-		}
+		db.audit(t)
 		var log changeLog
 		for n, id := range []int64{1, 2, 3, 1, 1} {
 			log.add("watched", id, map[string]any{"n": int64(n + 1)})

@@ -178,7 +178,7 @@ func (s *sink) writeAll(ctx context.Context, rows []*row) error {
 		part := rows[:min(len(rows), s.rowsMax)]
 		written, err := 0, s.VerifyWrites(ctx, try > 0)
 		if err == nil {
-			written, err = s.write(ctx, part)
+			written, err = s.write(ctx, part, try > 0)
 		}
 		if err == nil {
 			rows, try = rows[len(part):], 0
@@ -203,11 +203,11 @@ func (s *sink) writeAll(ctx context.Context, rows []*row) error {
 
 // write writes rows in one transaction. If that fails, it finds the rows that cannot be written with
 // smaller transactions. It returns the number of rows before the row that failed.
-func (s *sink) write(ctx context.Context, rows []*row) (written int, err error) {
+func (s *sink) write(ctx context.Context, rows []*row, isRetry bool) (written int, err error) {
 	for n, whole := len(rows), true; written < len(rows); whole = false {
 		part := rows[written:min(written+n, len(rows))]
 		err := s.transact(ctx, part, allChanges)
-		mayReduce := whole && s.mode == "upsert" && len(part) > 1
+		mayReduce := isRetry && whole && s.mode == "upsert" && len(part) > 1
 		if err != nil && mayReduce && isConflict(err) {
 			err = s.transact(ctx, part, lastChanges)
 		}
@@ -222,7 +222,7 @@ func (s *sink) write(ctx context.Context, rows []*row) (written int, err error) 
 		case len(part) > 1:
 			n = max(len(part)/4, 1)
 		default:
-			if err := s.reject(ctx, part[0], err); err != nil {
+			if err := s.reject(ctx, part[0], rows[written+1:], err); err != nil {
 				return written, err
 			}
 			written, n = written+1, 1
@@ -232,7 +232,7 @@ func (s *sink) write(ctx context.Context, rows []*row) (written int, err error) 
 }
 
 // reject handles the error of a transaction with one row. It returns nil if the sink can continue.
-func (s *sink) reject(ctx context.Context, r *row, err error) error {
+func (s *sink) reject(ctx context.Context, r *row, later []*row, err error) error {
 	if isDuplicate(err) && s.mode == "insert" {
 		there, unknown := s.repeated(ctx, r)
 		if there {
@@ -249,6 +249,10 @@ func (s *sink) reject(ctx context.Context, r *row, err error) error {
 		return nil
 	}
 	if s.mode == "upsert" && isConflict(err) {
+		if s.isReplaced(r, later) { // after a crash, older changes arrive again
+			s.Skip(*r.record, "the change violates a constraint, and a later change of its key replaces it")
+			return nil
+		}
 		err = rowError{fmt.Errorf("%w. %s", err, conflictRemedy)}
 	}
 	return s.Reject(ctx, *r.record, s.withWidening(r, err))
