@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -14,8 +15,8 @@ type extent int
 
 const (
 	allChanges extent = iota
-	// lastChanges omits each change that a later change replaces. It is for a transaction that may have been committed
-	// although it failed, so that its older changes conflict with its own result.
+	// lastChanges omits each change that a later change replaces. It is for a batch that has been written before, as
+	// after a crash, so that its older changes conflict with its own result.
 	lastChanges
 )
 
@@ -68,6 +69,30 @@ func link(rows []*row, reduce bool) []*row {
 // replaces reports whether r leaves nothing of an earlier row with the same key.
 func (r *row) replaces(earlier *row) bool {
 	return r.deletes || (!earlier.deletes && r.layout == earlier.layout && r.isWhole())
+}
+
+// probesMax limits the queries of wasWritten.
+const probesMax = 16
+
+// wasWritten reports whether a table already has the last change of some key among bound rows. It tries the earliest
+// such changes, because the earlier batch may have been shorter.
+func (s *sink) wasWritten(ctx context.Context, rows []*row) bool {
+	seen := map[[2]any]bool{}
+	var last []*row
+	for _, r := range slices.Backward(rows) {
+		if len(r.cells) == 0 || len(r.keys) == 0 {
+			continue
+		}
+		key := [2]any{r.target, keyOf(r)}
+		if !seen[key] && !r.deletes && r.isWhole() {
+			last = append(last, r)
+		}
+		seen[key] = true
+	}
+	return slices.ContainsFunc(last[max(len(last)-probesMax, 0):], func(r *row) bool {
+		there, err := s.repeated(ctx, r)
+		return there || err != nil // some types cannot be compared
+	})
 }
 
 // isReplaced reports whether one of the later rows determines all values of the same key. They may not be bound.

@@ -153,6 +153,25 @@ func TestRepeatedChanges(t *testing.T) {
 	})
 }
 
+// TestRepeatedHandover delivers a batch again in which a value passes from one row to another. Skipping only the
+// conflicting change would leave that value in the first row.
+func TestRepeatedHandover(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.do(t, "CREATE TABLE desks (id BIGINT PRIMARY KEY, desk BIGINT UNIQUE)")
+		var log changeLog
+		for _, change := range [][2]int64{{2, 9}, {1, 5}, {1, 6}, {2, 5}, {1, 7}, {3, 6}} {
+			log.add("desks", change[0], map[string]any{"desk": change[1]})
+		}
+		for range 2 {
+			b := db.putWithin(t, log, 150)
+			got := strings.ReplaceAll(db.rows(t, "SELECT desk FROM desks ORDER BY id"), "\n", "")
+			if got != "7|5|6|" || len(b.Rejected) > 0 {
+				t.Errorf("got %s, rejected %v", got, b.Rejected)
+			}
+		}
+	})
+}
+
 // TestConflictOmitsOnlyItsChange checks that a trigger sees the changes around one that a later change replaces.
 func TestConflictOmitsOnlyItsChange(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {

@@ -178,7 +178,7 @@ func (s *sink) writeAll(ctx context.Context, rows []*row) error {
 		part := rows[:min(len(rows), s.rowsMax)]
 		written, err := 0, s.VerifyWrites(ctx, try > 0)
 		if err == nil {
-			written, err = s.write(ctx, part, try > 0)
+			written, err = s.write(ctx, part)
 		}
 		if err == nil {
 			rows, try = rows[len(part):], 0
@@ -203,12 +203,12 @@ func (s *sink) writeAll(ctx context.Context, rows []*row) error {
 
 // write writes rows in one transaction. If that fails, it finds the rows that cannot be written with
 // smaller transactions. It returns the number of rows before the row that failed.
-func (s *sink) write(ctx context.Context, rows []*row, isRetry bool) (written int, err error) {
+func (s *sink) write(ctx context.Context, rows []*row) (written int, err error) {
 	for n, whole := len(rows), true; written < len(rows); whole = false {
 		part := rows[written:min(written+n, len(rows))]
 		err := s.transact(ctx, part, allChanges)
-		mayReduce := isRetry && whole && s.mode == "upsert" && len(part) > 1
-		if err != nil && mayReduce && isConflict(err) {
+		mayReduce := whole && s.mode == "upsert" && len(part) > 1
+		if err != nil && mayReduce && isConflict(err) && s.wasWritten(ctx, part) {
 			err = s.transact(ctx, part, lastChanges)
 		}
 		switch {
