@@ -31,6 +31,8 @@ func limits() []limit {
 		// A feature of the generator, or another scenario, switches these together with what they require.
 		{names: "remote.storage.enable remote.log.copy.disable remote.log.delete.on.disable remote.log.storage.system.enable local.retention.* moldau.store.*"},
 		{names: "moldau.backup.enable moldau.drill moldau.mirror.* confluent.* moldau.schema.* moldau.replication.factor.target moldau.leader.racks moldau.replication.path allow.everyone.*"},
+		// Only Connect acts on these, and the controller rejects them until the upgrade is finalized.
+		{names: "moldau.table*"},
 		// These define the cluster and its listeners.
 		{names: "node.id broker.id process.roles *.replication.factor *.min.isr moldau.controller.plaintext security.* ssl.* sasl.* *.reauth.ms *.rebalance.protocols"},
 		// The clients need these operations, and the checkers need this work.
