@@ -121,7 +121,7 @@ func (c *Config) Run(ctx context.Context) (results []Result, err error) {
 	}
 	defer c.database.Close(ctx)
 	for _, j := range jobs() {
-		if !slices.Contains(c.Cases, j.name) || j.peer == baseline && c.Baseline == "" {
+		if !slices.Contains(c.Cases, j.name) || (j.peer == baseline && c.Baseline == "") {
 			continue
 		}
 		more, err := c.compare(ctx, j)

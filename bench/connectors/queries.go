@@ -83,7 +83,8 @@ func createQueries(ctx context.Context, server *peer.Server) error {
 
 func execute(ctx context.Context, server *peer.Server, statement string) error {
 	body, _ := json.Marshal(map[string]string{"ksql": statement}) // strings cannot fail
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+server.HTTP+"/ksql", bytes.NewReader(body))
+	url := "http://" + server.HTTP + "/ksql"
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

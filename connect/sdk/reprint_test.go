@@ -13,7 +13,8 @@ func FuzzReprint(f *testing.F) {
 		`{"b":1, "a" : [ ], "":[{"z":null,"y":[true,false]},{}]}`, `{"a":1,"b":2,"\u0061":[3],"a ":4,"a\"":5,"\n":6}`,
 		`{"n":[-0,-0.0,1.0,1e2,1E400,1e-7,0.10,9223372036854775807,9223372036854775808,900719925474099.31]}`,
 		"{\"a\":\"\xff\"}", "{\"é\":\"\u2028\x7f\"}", `{"a":"\ud800\u0041\ud83d\ude00\n\b\/"}`, "{\"a\":\"\t\"}",
-		`{"a":","}`, `{"a":[1,`, `{"a":tru}`, `{"a":01}`, `{"a":` + strings.Repeat("[", 300) + strings.Repeat("]", 300) + `}`,
+		`{"a":","}`, `{"a":[1,`, `{"a":tru}`, `{"a":01}`,
+		`{"a":` + strings.Repeat("[", 300) + strings.Repeat("]", 300) + `}`,
 	} {
 		f.Add(text)
 	}
@@ -27,10 +28,11 @@ func FuzzReprint(f *testing.F) {
 		}
 		_, isObject := value.(map[string]any)
 		isShallow := strings.Count(text, "{")+strings.Count(text, "[") <= 16
+		mustConvert := err == nil && isObject && isShallow && strings.HasSuffix(text, "}")
 		switch {
 		case ok && (err != nil || string(got) != string(want)):
 			t.Fatalf("got %s, want %s, %v", got, want, err)
-		case !ok && err == nil && isObject && isShallow && strings.HasSuffix(text, "}"):
+		case !ok && mustConvert:
 			t.Fatalf("%s was not converted", text)
 		}
 	})

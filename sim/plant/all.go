@@ -15,7 +15,8 @@ func All() []Plant {
 // the scenarios and checkers, so they measure how well the simulator finds unknown bugs. A name has
 // the number of Kafka's issue or the hash of Redpanda's fix.
 func fixes() []Plant {
-	return slices.Concat(transactionFixes(), groupFixes(), compactionFixes(), storageFixes(), replicationFixes(), tierFixes(), controllerFixes(), otherFixes(), eighthSet())
+	return slices.Concat(transactionFixes(), groupFixes(), compactionFixes(), storageFixes(),
+		replicationFixes(), tierFixes(), controllerFixes(), otherFixes(), eighthSet())
 }
 
 // single returns the bugs that can be found with one node.
