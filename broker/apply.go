@@ -2,6 +2,8 @@ package broker
 
 import (
 	"time"
+
+	"github.com/moldau/moldau/broker/metadata/mixed"
 )
 
 // follow applies the newest image if it contains this incarnation.
@@ -12,7 +14,7 @@ func (b *Broker) follow() {
 		return
 	}
 	old := b.manager.Load().Image()
-	if b.cfg.Settings.Mixed {
+	if mixed.Active(b.cfg.Settings.Mixed, img) {
 		if err := b.checkKafkaChange(old, img); err != nil {
 			b.fail(err)
 			return

@@ -166,6 +166,9 @@ type Broker struct {
 	downloaded bool
 	// imported is the state that an import from Apache Kafka has left for this start.
 	imported convert.State
+	// wasUnsynced is set if a directory had identity.MixedName when this run began. unsynced is set while one has it.
+	wasUnsynced bool
+	unsynced    atomic.Bool
 
 	// disown is set if the cluster rejected this node. Shutdown then removes the identity from its
 	// new log directories.

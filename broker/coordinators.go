@@ -10,7 +10,6 @@ import (
 	"github.com/moldau/moldau/broker/coordinator/share/state"
 	"github.com/moldau/moldau/broker/coordinator/txn"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/partition/coord"
 	"github.com/moldau/moldau/broker/remote/backup/catalog"
 	"github.com/moldau/moldau/broker/storage/batch"
@@ -21,18 +20,12 @@ import (
 // coordinator calls fail if the settings are invalid for it. fencedBelow returns
 // txn.Config.FencedBelow.
 func coordinatorKinds(set *config.Broker, tuning *tune.Params, fencedBelow func() int64, fail func(error)) coord.Kinds {
-	kinds := coord.Kinds{groupKind(set, tuning, fail), transactionKind(set, tuning, fencedBelow, fail),
-		shareKind(&set.ShareCoordinator)}
-	if set.Mixed {
-		for _, k := range kinds {
-			k.Configs = mixed.TopicConfigs(k.KeyType, k.Configs)
-		}
-	}
-	return kinds
+	return coord.Kinds{groupKind(set, tuning, fail), transactionKind(set, tuning, fencedBelow, fail),
+		shareKind(&set.ShareCoordinator, set.Mixed)}
 }
 
 // shareKind describes the share coordinators.
-func shareKind(set *config.ShareCoordinator) *coord.Kind {
+func shareKind(set *config.ShareCoordinator, mixed bool) *coord.Kind {
 	// This topic inherits the node's moldau.durability, like the topics whose delivery it tracks.
 	configs := [][2]string{{"cleanup.policy", "compact"}, {"compression.type", "producer"}, {"segment.bytes", strconv.Itoa(set.SegmentBytes)}}
 	if set.MinISR > 0 {
@@ -43,7 +36,12 @@ func shareKind(set *config.ShareCoordinator) *coord.Kind {
 		ReplicationFactor: int16(max(set.ReplicationFactor, 0)), FactorSetting: "share.coordinator.state.topic.replication.factor",
 		Configs: configs, Loses: "share groups would lose their acknowledgements",
 		LoadBytes: set.LoadBytes, CommitTimeout: set.WriteTimeout, Codec: batch.Codec(set.Compression),
-		New: func() coord.Machine { return state.New() }, Refuse: state.Refuse,
+		Refuse: state.Refuse,
+		New: func() coord.Machine {
+			m := state.New()
+			m.Mixed = mixed
+			return m
+		},
 	}
 }
 

@@ -57,7 +57,7 @@ func (b *Broker) electComplete(undrained []shard.Undrained) map[kafka.TopicParti
 			all.Topics = append(all.Topics, one.Topics...)
 		}
 	}
-	if all == nil || b.cfg.Settings.Mixed { // Kafka's controller chooses the successors itself
+	if all == nil || b.underKafka() { // Kafka's controller chooses the successors itself
 		return nil
 	}
 	resp, err := b.uplink.Forward(all, successorsTimeout)

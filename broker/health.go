@@ -71,9 +71,10 @@ func (b *Broker) host() healthapi.Host {
 	h := s.Host()
 	if s.Running == nil && !s.ControllerOnly {
 		h.Behind = status.DemotedBehind(b.manager.Load(), s.Now.Add(-b.cfg.Settings.ReplicaLagMax/keepsUpShare))
-		if b.cfg.Settings.Mixed {
+		if b.underKafka() {
 			h.Mixed = status.Mixed(b.manager.Load())
 		}
+		h.Unfinalized = h.Mixed == nil && b.unsynced.Load()
 	}
 	return h
 }

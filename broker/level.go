@@ -13,7 +13,7 @@ import (
 // awaitLevel waits until a cluster of an older release has reached metaimage.LevelOldest, and logs the
 // nodes that prevent that. All later steps of the start, and all requests, rely on that level.
 func (b *Broker) awaitLevel(ctx context.Context) error {
-	if !b.holder.Load().Outdated() || b.cfg.Settings.Mixed {
+	if !b.holder.Load().Outdated() || b.underKafka() {
 		return nil
 	}
 	sub := b.holder.Subscribe()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/cluster/controller"
+	"github.com/moldau/moldau/broker/cluster/identity"
 	"github.com/moldau/moldau/broker/cluster/uplink"
 	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
@@ -45,6 +46,7 @@ func (b *Broker) startUplink(ctx context.Context) error {
 		cfg.Listeners = append(cfg.Listeners, uplink.Listener{Name: a.Name, Host: a.Host, Port: uint16(a.Port)})
 	}
 	cfg.Features = controller.RegisteredFeatures()
+	cfg.Switched = identity.HasMark(b.cfg.FS, identity.SwitchedName, allDirs(set)...)
 	if set.Mixed {
 		b.adaptUplink(&cfg)
 	}
@@ -86,7 +88,7 @@ func (b *Broker) awaitMetadata(ctx context.Context) error {
 			return errors.New("stopped while waiting for the metadata log")
 		case <-timer.C():
 			what := "the active controller: " + b.uplink.Trouble()
-			if !b.cfg.Settings.Mixed {
+			if !b.underKafka() {
 				what += noMajorityAdvice
 			}
 			reported = bootstrap.ReportWaiting(b.cfg.Events, what, reported)

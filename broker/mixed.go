@@ -30,18 +30,23 @@ var errAddsUser = errors.New("a broker adds no user to an Apache Kafka cluster: 
 // withStoredMode adds moldau.mixed.cluster.enable to the properties of a broker whose directories record that mode.
 // An explicit value takes precedence.
 func withStoredMode(fsys vfs.FS, set *config.Broker, properties []config.Property) (_ []config.Property, stored bool) {
-	if set.Mixed || !identity.IsMixed(fsys, append(slices.Clone(set.LogDirs), set.MetadataDir)...) {
+	if set.Mixed || !identity.IsMixed(fsys, allDirs(set)...) {
 		return properties, false
 	}
 	return slices.Insert(slices.Clone(properties), 0, config.Property{Name: config.MixedProperty, Value: "true"}), true
 }
 
+// allDirs returns a node's log directories and its metadata directory.
+func allDirs(set *config.Broker) []string { return append(slices.Clone(set.LogDirs), set.MetadataDir) }
+
+// underKafka reports whether the newest metadata comes from Kafka's controllers.
+func (b *Broker) underKafka() bool { return mixed.Active(b.cfg.Settings.Mixed, b.holder.Load()) }
+
 // adaptUplink prepares the uplink for Kafka's controllers.
 func (b *Broker) adaptUplink(cfg *uplink.Config) {
 	cfg.Mixed = true
-	cfg.Features = mixed.Features()
+	cfg.OnSwitch = b.markSwitched
 	cfg.PreviousEpoch = b.previousEpoch
-	cfg.Health, cfg.TenantUsage, cfg.Proof = nil, nil, nil
 	for i := range cfg.Listeners {
 		for _, l := range b.clientListens {
 			if l.Name == cfg.Listeners[i].Name {
@@ -65,7 +70,7 @@ func (b *Broker) previousEpoch() int64 {
 	return mixed.PreviousBrokerEpoch(stopped, &proof)
 }
 
-// joinKafka checks the cluster before the broker registers, and stores the mode.
+// joinKafka checks the cluster before the broker registers.
 func (b *Broker) joinKafka(ctx context.Context) error {
 	set, img := b.cfg.Settings, b.holder.Load()
 	if len(b.cfg.InitialUsers) > 0 {
@@ -80,15 +85,7 @@ func (b *Broker) joinKafka(ctx context.Context) error {
 		problems = slices.Concat(convert.JoinProblems(img, set), mixed.PluginProblems(plugins, set))
 		slices.Sort(problems)
 	}
-	if err := mixed.Reject(slices.Compact(problems)); err != nil {
-		return err
-	}
-	for _, d := range b.dirs {
-		if err := identity.MarkMixed(b.cfg.FS, d.Path()); err != nil {
-			return err
-		}
-	}
-	return identity.MarkMixed(b.cfg.FS, set.MetadataDir)
+	return mixed.Reject(slices.Compact(problems))
 }
 
 // pluginsRetry is the pause before the broker requests the plugins of Kafka's controller again.
@@ -166,7 +163,7 @@ func (b *Broker) checkKafkaChange(old, img *metaimage.Image) error {
 // more records (rule K3). Its shutdown then does not count as clean, so that the directories cannot be converted.
 // Neither Kafka nor Moldau's controllers would know that the replica is incomplete.
 func (b *Broker) mayHoldLeadership() bool {
-	if !b.cfg.Settings.Mixed || b.manager.Load() == nil {
+	if b.manager.Load() == nil || !b.underKafka() {
 		return false
 	}
 	self := b.cfg.Settings.NodeID

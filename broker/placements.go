@@ -101,7 +101,7 @@ func (b *Broker) place(where map[*logdir.Dir][]kafka.TopicPartition) {
 // (K4).
 func (b *Broker) reportLost(id kafka.TopicPartition) {
 	lost := kafka.DirLost
-	if b.cfg.Settings.Mixed {
+	if b.underKafka() {
 		lost = mixed.KafkaLost
 	}
 	b.placements.put([]kafka.TopicPartition{id}, lost)

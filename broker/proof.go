@@ -65,7 +65,11 @@ func (b *Broker) proof() metarecord.Proof {
 		}
 		d, known := durabilities[topic]
 		if !known {
-			d = b.topicConfig(img, img.Topic(topic).Name).Options.Durability
+			cfg := b.topicConfig(img, img.Topic(topic).Name)
+			d = cfg.Options.Durability
+			if cfg.WasOS {
+				d = kafka.DurabilityOS
+			}
 			durabilities[topic] = d
 		}
 		return d

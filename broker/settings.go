@@ -21,6 +21,9 @@ func LoadSettings(fsys vfs.FS, clk clock.Clock, properties []config.Property) (*
 	if err != nil || set.IsController {
 		return set, report, err
 	}
+	if set.Mixed && identity.HasMark(fsys, identity.SwitchedName, allDirs(set)...) {
+		return loadSwitched(fsys, clk, properties)
+	}
 	if properties, stored := withStoredMode(fsys, set, properties); stored {
 		return config.Load(properties)
 	}

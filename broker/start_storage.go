@@ -68,6 +68,7 @@ func (b *Broker) identify(ctx context.Context) (*raftmeta.Store, error) {
 	if err := b.checkNotAbandoned(); err != nil {
 		return nil, err
 	}
+	b.wasUnsynced = identity.HasMark(b.cfg.FS, identity.MixedName, allDirs(b.cfg.Settings)...)
 	var store *raftmeta.Store
 	id, err := identity.Open(b.identityConfig(), func(id identity.Identity) (cluster string, err error) {
 		if b.cfg.Settings.Mixed {

@@ -68,6 +68,7 @@ func (b *Broker) topicConfig(img *metaimage.Image, topic string) shard.TopicConf
 			ProducerCheck: cmp.Or(b.cfg.Tuning.ProducerCheck, b.cfg.Settings.ProducerCheck),
 		},
 		AcceptsLoss: t.UncleanLeaderElection,
+		WasOS:       b.wasOS(layers),
 		Options: logdir.Options{
 			Durability:      t.Durability,
 			FileDeleteDelay: t.FileDeleteDelay,

@@ -17,7 +17,7 @@ func ServiceUserName(service string, node int32) string {
 // the user as their principal. It is intended for services that run alongside this node. Only the
 // caller learns the password. With moldau.services.secret, the password is derived from that secret.
 func (b *Broker) ServiceUser(name string, rules []acl.Rule) (password string, err error) {
-	if b.cfg.Settings.Mixed {
+	if b.underKafka() {
 		return "", errAddsUser
 	}
 	return b.users().CreateService(b.manager.Load().Image, name, rules)

@@ -87,7 +87,8 @@ const (
 )
 
 // Durability defines what an acknowledgement guarantees on one replica. It is the topic property
-// moldau.durability, and is fixed when the topic is created.
+// moldau.durability, and is fixed when the topic is created. Only the finalization of a switch from Kafka's
+// controllers changes it, from os to sync.
 type Durability uint8
 
 const (
@@ -96,6 +97,11 @@ const (
 	// DurabilityOS means that acknowledged data is in the page cache, as in Apache Kafka.
 	DurabilityOS
 )
+
+// IsAlwaysSynced reports whether an imported topic gets DurabilitySync instead of the node's durability.
+func IsAlwaysSynced(topic string) bool {
+	return topic == OffsetsTopicName || topic == TransactionsTopicName
+}
 
 func (d Durability) String() string {
 	if d == DurabilityOS {

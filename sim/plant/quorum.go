@@ -104,9 +104,9 @@ func quorum() []Plant {
 		{
 			Name: "silence-is-no-failure", Scenario: "leader-isolated", By: []string{"liveness"},
 			About: "a broker that sends no heartbeats remains the leader",
-			Edits: []Edit{{"broker/cluster/controller/session.go", "session.deadline",
-				"d := s.renewedAt.Add(cfg.SessionTimeout + s.extension)\nif s.disconnected {",
-				"d := s.renewedAt.Add(1000 * cfg.SessionTimeout)\nif s.disconnected && s.renewedAt < 0 {"}},
+			Edits: []Edit{{"broker/cluster/controller/session.go", "Machine.deadline",
+				"d := s.renewedAt.Add(m.sessionTimeout() + s.extension)\nif s.disconnected {",
+				"d := s.renewedAt.Add(1000 * m.cfg.SessionTimeout)\nif s.disconnected && s.renewedAt < 0 {"}},
 		},
 		{
 			Name: "leads-on", Scenario: "leader-isolated", By: []string{"log-order", "liveness"},

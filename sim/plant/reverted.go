@@ -83,7 +83,7 @@ func reverted() []Plant {
 			About: "after a pause, the controller takes a killed broker for alive and rejects its new registration",
 			Edits: []Edit{{"broker/cluster/controller/broker_register.go", "Machine.heartbeating",
 				"!s.connBroke && t.Mono < s.lastContact.Add(m.cfg.SessionTimeout+s.extension)",
-				"!s.disconnected && t.Mono < s.deadline(&m.cfg)"}},
+				"!s.disconnected && t.Mono < m.deadline(s)"}},
 		},
 		{
 			Name: "corrupt-replica-preferred", Scenario: "controller-decisions",

@@ -283,7 +283,7 @@ func (m *Machine) expired(t Times) (gone []*metaimage.Broker) {
 	for _, own := range []bool{false, true} { // check the broker in this process last
 		for i := range m.sessions.list {
 			s := &m.sessions.list[i]
-			if own == (s.id == m.cfg.NodeID) && t.Mono >= s.deadline(&m.cfg) && m.expires(s, gone) {
+			if own == (s.id == m.cfg.NodeID) && t.Mono >= m.deadline(s) && m.expires(s, gone) {
 				gone = append(gone, m.img.Broker(s.id))
 			}
 		}

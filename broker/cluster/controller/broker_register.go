@@ -97,6 +97,8 @@ func (m *Machine) checkRegistration(req *kmsg.BrokerRegistrationRequest, dirs []
 		return kafka.ErrInvalidRegistration
 	case len(req.Listeners) > listenersMax || len(req.Features) > featuresMax || len(dirs) > logDirsMax:
 		return kafka.ErrInvalidRegistration
+	case m.rejectsKafka(req):
+		return kafka.ErrUnsupportedVersion
 	}
 	for i, d := range dirs {
 		if reservedDir(d) || slices.Contains(dirs[:i], d) {
@@ -261,7 +263,7 @@ func defaultDir(dirs []kafka.UUID) kafka.UUID {
 // recently that its successor may be about to start on the same log directories.
 func (m *Machine) mayReturn(t Times, b *metaimage.Broker) bool {
 	s := m.sessions.of(b.BrokerID, b.BrokerEpoch)
-	return s != nil && t.Mono < max(s.deadline(&m.cfg), s.lastContact.Add(m.cfg.DirectoriesKeepID))
+	return s != nil && t.Mono < max(m.deadline(s), s.lastContact.Add(m.cfg.DirectoriesKeepID))
 }
 
 // heartbeating reports whether this controller received a heartbeat from a registered incarnation

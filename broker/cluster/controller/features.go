@@ -20,7 +20,7 @@ const (
 
 // updateFeatures changes finalized feature levels atomically (KIP-584, 778, 1022). It rejects a
 // lower metadata.version, because records in the log may need the higher one. An update of
-// metaimage.FeatureLevels finalizes the cluster level.
+// metaimage.FeatureLevels finalizes the cluster level, and a switch from Kafka's controllers.
 func (m *Machine) updateFeatures(req *kmsg.UpdateFeaturesRequest) ([]metarecord.Record, kmsg.Response) {
 	if len(req.FeatureUpdates) > featureUpdateMax {
 		return nil, ErrorReply(req, kafka.ErrInvalidRequest, "Too many feature updates.")
@@ -48,6 +48,7 @@ func (m *Machine) updateFeatures(req *kmsg.UpdateFeaturesRequest) ([]metarecord.
 				// The record repeats metadata.version, so it must precede an update of that feature.
 				records = append([]metarecord.Record{atLevel(to, m.img.MetadataVersion())}, records...)
 			}
+			records = append(records, m.finalizeSwitch()...)
 		} else if u.MaxVersionLevel != m.img.Feature(u.Feature) {
 			records = append(records, &metarecord.FeatureLevel{Name: u.Feature, FeatureLevel: u.MaxVersionLevel})
 		}

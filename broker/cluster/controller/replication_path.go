@@ -60,6 +60,9 @@ func (x *decisionBuilder) checkDefaultPath(r metaimage.Resource, after Settings)
 func (x *decisionBuilder) inheritedSettings(requested *kmsg.CreateTopicsRequestTopic, layers TopicSettings) (inherited namedSettings, rejected *apiError) {
 	for _, s := range x.m.cfg.Configs.CreationSettings(layers) {
 		_, explicit := layers.Topic.Get(s.Name)
+		if s.Name == configDurability && x.m.switching() {
+			s.Value = kafka.DurabilityOS.String()
+		}
 		if !explicit {
 			inherited = append(inherited, s)
 		}

@@ -88,16 +88,16 @@ func (s *session) adapt(cfg *Config, now clock.Mono) {
 func (m *Machine) SessionTimeoutOf(broker int32) time.Duration {
 	i, found := m.sessions.find(broker)
 	if !found {
-		return m.cfg.SessionTimeout
+		return m.sessionTimeout()
 	}
-	return m.cfg.SessionTimeout + m.sessions.list[i].extension
+	return m.sessionTimeout() + m.sessions.list[i].extension
 }
 
 // deadline returns the time at which the session expires.
-func (s *session) deadline(cfg *Config) clock.Mono {
-	d := s.renewedAt.Add(cfg.SessionTimeout + s.extension)
+func (m *Machine) deadline(s *session) clock.Mono {
+	d := s.renewedAt.Add(m.sessionTimeout() + s.extension)
 	if s.disconnected {
-		d = min(d, s.disconnectedAt.Add(cfg.DisconnectGrace))
+		d = min(d, s.disconnectedAt.Add(m.cfg.DisconnectGrace))
 	}
 	return d
 }
@@ -255,7 +255,7 @@ func (m *Machine) nextExpiry(now clock.Mono) time.Duration {
 	next := m.cfg.SessionTimeout
 	for i := range m.sessions.list {
 		if s := &m.sessions.list[i]; m.expires(s, nil) {
-			next = min(next, s.deadline(&m.cfg).Sub(now))
+			next = min(next, m.deadline(s).Sub(now))
 		}
 	}
 	return next

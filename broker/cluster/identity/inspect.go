@@ -37,6 +37,7 @@ type dirContents struct {
 	kafkaFile  string // name of a file of Kafka's metadata log, or empty
 	raft       bool   // it contains Raft files
 	mixed      bool   // it contains MixedName
+	switched   bool   // it contains SwitchedName
 	exporting  bool   // an export to Kafka is incomplete
 }
 
@@ -74,6 +75,7 @@ func inspectDir(fsys vfs.FS, dir string) (f dirContents) {
 			}
 		case !info.Dir && isNodeFile(strings.TrimSuffix(info.Name, unfinishedSuffix)):
 			f.mixed = f.mixed || info.Name == MixedName
+			f.switched = f.switched || info.Name == SwitchedName
 			f.ours = f.ours || strings.HasPrefix(info.Name, "moldau.")
 		case !info.Dir && (strings.HasSuffix(info.Name, unfinishedSuffix) || strings.HasPrefix(info.Name, journalPrefix)):
 			f.unrelated = info.Name
@@ -96,7 +98,7 @@ func inspectDir(fsys vfs.FS, dir string) (f dirContents) {
 // belongs to a node.
 func isNodeFile(name string) bool {
 	switch name {
-	case PropertiesName, DirectoryName, MixedName, "moldau.lock", "moldau.marks", "moldau.reserve",
+	case PropertiesName, DirectoryName, MixedName, SwitchedName, "moldau.lock", "moldau.marks", "moldau.reserve",
 		seglog.CleanShutdownFile, seglog.RecoveryPointFile, seglog.HighWatermarkFile, seglog.LogStartFile, seglog.CleanerFile:
 		return true
 	}

@@ -112,7 +112,7 @@ func (u *Uplink) RefusedAlterations() uint64 { return u.rejected.Load() }
 
 // complete reports the result of one proposal.
 func (u *Uplink) complete(a *Alteration, d replica.ProposalResult) {
-	if u.cfg.Mixed {
+	if u.cfg.Mixed { // a response of Kafka's controller can arrive after the switch
 		d = kraftResult(d)
 	}
 	if d.Unanswered || d.Code != kafka.ErrNone {

@@ -32,8 +32,14 @@ func (e foreignError) Error() string {
 
 // checkCluster verifies that the controller on l belongs to this node's cluster and history.
 func (u *Uplink) checkCluster(l *link) error {
-	if u.cfg.Mixed {
+	if u.underKafka() {
 		return u.checkKRaft(l)
+	}
+	if u.cfg.Mixed || u.cfg.Switched {
+		err := rejectKRaft(l)
+		if err != nil {
+			return err
+		}
 	}
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.SetVersion(clusterCheckVersion)

@@ -101,8 +101,12 @@ type Config struct {
 	// Proof returns the results of log recovery. It is called for each registration, and may be
 	// nil.
 	Proof func() metarecord.Proof
-	// Mixed is set if the controllers are those of Apache Kafka.
+	// Mixed is set if the broker has so far followed the controllers of Apache Kafka.
 	Mixed bool
+	// OnSwitch is required with Mixed. It durably records that Moldau's controllers have replaced Kafka's.
+	OnSwitch func() error
+	// Switched is set if an earlier run has recorded that.
+	Switched bool
 	// PreviousEpoch returns the broker epoch of the last clean shutdown, for Kafka's controllers. It may be nil.
 	PreviousEpoch func() int64
 	// AppliedOffset returns the metadata offset that the broker has applied. If it is nil, the

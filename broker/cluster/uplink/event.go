@@ -84,3 +84,17 @@ var (
 	_ event.Lasting = RegistrationRefused{}
 	_ event.Event   = Retrying{}
 )
+
+// ControllersSwitched reports that the broker follows Moldau's controllers instead of Kafka's.
+type ControllersSwitched struct{ Controller string }
+
+// Kind implements event.Event.
+func (ControllersSwitched) Kind() string { return "controllers-switched" }
+
+// Level returns slog.LevelInfo.
+func (ControllersSwitched) Level() slog.Level { return slog.LevelInfo }
+
+// Attrs implements event.Event.
+func (e ControllersSwitched) Attrs() []slog.Attr {
+	return []slog.Attr{slog.String("controller", e.Controller)}
+}

@@ -37,13 +37,9 @@ func (u *Uplink) follow() {
 	var l *link
 	var b backoff
 	responded, taken := false, clock.Mono(0) // since when this node has been mistaken for the active controller, or 0
-	fetch := u.fetchOnce
-	if u.cfg.Mixed {
-		var tail uncommitted
-		fetch = func(l **link) error { return u.fetchKRaft(l, &tail) }
-	}
+	var tail uncommitted
 	for !u.closed() {
-		err := fetch(&l)
+		err := u.fetchNext(&l, &tail)
 		switch now := u.cfg.Clock.Mono(); {
 		case errors.Is(err, errTakenForActive) && taken == 0:
 			taken = now
@@ -67,6 +63,18 @@ func (u *Uplink) follow() {
 		}
 	}
 	u.hangUp(l)
+}
+
+// fetchNext advances the published image by one response of the cluster's current controllers.
+func (u *Uplink) fetchNext(l **link, tail *uncommitted) error {
+	if !u.underKafka() {
+		return u.fetchOnce(l)
+	}
+	err := u.fetchKRaft(l, tail)
+	if errors.Is(err, ErrNotKRaft) {
+		return u.switchControllers()
+	}
+	return err
 }
 
 // fetchOnce sends one Fetch request and applies the response.
@@ -190,39 +198,49 @@ func (u *Uplink) CaughtUp() <-chan struct{} { return u.caughtUp }
 // channel is closed.
 func (u *Uplink) CaughtUpWith() int32 { return u.caughtUpWith }
 
-// fetchSnapshot reads a whole checkpoint and publishes its image.
-func (u *Uplink) fetchSnapshot(l **link, id raftmeta.SnapshotID) error {
-	var file []byte
+// readSnapshot reads a whole checkpoint with send. replica and epoch are the requests' replica ID and leader epoch.
+func (u *Uplink) readSnapshot(
+	id raftmeta.SnapshotID, replica, epoch int32, send func(kmsg.Request) (kmsg.Response, error),
+) (file []byte, _ error) {
 	for {
 		req := kmsg.NewPtrFetchSnapshotRequest()
 		req.SetVersion(fetchSnapshotVersion)
-		req.ClusterID, req.ReplicaID, req.MaxBytes = &u.cfg.ClusterID, u.cfg.NodeID, bound.Of[int32]("quorum.snapshot-chunk-bytes", snapshotChunkBytes, 64, 2048)
+		req.ClusterID, req.ReplicaID, req.MaxBytes = &u.cfg.ClusterID, replica, bound.Of[int32]("quorum.snapshot-chunk-bytes", snapshotChunkBytes, 64, 2048)
 		rt := kmsg.NewFetchSnapshotRequestTopic()
 		rt.Topic = kafka.MetadataTopicName
 		rp := kmsg.NewFetchSnapshotRequestTopicPartition()
 		rp.SnapshotID.EndOffset, rp.SnapshotID.Epoch = id.EndOffset, id.Epoch
-		rp.Position, rp.CurrentLeaderEpoch = int64(len(file)), -1
-		if u.cfg.Mixed {
-			req.ReplicaID, rp.CurrentLeaderEpoch = noReplica, u.quorumEpoch.Load()
-		}
+		rp.Position, rp.CurrentLeaderEpoch = int64(len(file)), epoch
 		rt.Partitions = append(rt.Partitions, rp)
 		req.Topics = append(req.Topics, rt)
-		next, resp, err := u.call(*l, req, requestTimeout)
-		*l = next
+		resp, err := send(req)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		piece, err := snapshotChunk(resp, id, int64(len(file)))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		file = append(file, piece.Bytes...)
 		if int64(len(file)) >= piece.Size {
-			break
+			return file, nil
 		}
 	}
-	if u.cfg.Mixed {
-		return u.publishKRaft(id, file)
+}
+
+// toActive returns a function that sends a request with call, and keeps the connection in l.
+func (u *Uplink) toActive(l **link) func(kmsg.Request) (kmsg.Response, error) {
+	return func(req kmsg.Request) (resp kmsg.Response, err error) {
+		*l, resp, err = u.call(*l, req, requestTimeout)
+		return resp, err
+	}
+}
+
+// fetchSnapshot reads a whole checkpoint and publishes its image.
+func (u *Uplink) fetchSnapshot(l **link, id raftmeta.SnapshotID) error {
+	file, err := u.readSnapshot(id, u.cfg.NodeID, -1, u.toActive(l))
+	if err != nil {
+		return err
 	}
 	img, _, err := raftmeta.LoadCheckpoint(u.cfg.ClusterID, id, file)
 	if err != nil {

@@ -59,7 +59,7 @@ func (u *Uplink) Confirmed(timeout time.Duration) (int64, error) {
 }
 
 func (u *Uplink) committed(req *kmsg.DescribeQuorumRequest, timeout time.Duration) (int64, error) {
-	if u.cfg.Mixed {
+	if u.underKafka() {
 		return u.committedKRaft(timeout)
 	}
 	topic := kmsg.NewDescribeQuorumRequestTopic()

@@ -40,6 +40,9 @@ type uncommitted struct {
 	highWatermark int64
 }
 
+// ErrNotKRaft is an error of CheckKRaft.
+var ErrNotKRaft = errors.New("the node is not an Apache Kafka controller")
+
 // CheckKRaft returns an error unless the node is a Kafka controller that supports the broker's requests.
 func (c *Client) CheckKRaft(timeout time.Duration) error {
 	req := kmsg.NewPtrApiVersionsRequest()
@@ -56,7 +59,7 @@ func (c *Client) CheckKRaft(timeout time.Duration) error {
 	votes := func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.Vote.Int16() }
 	switch {
 	case r.ErrorCode == 0 && !slices.ContainsFunc(r.ApiKeys, votes):
-		return errors.New("the node is not an Apache Kafka controller")
+		return ErrNotKRaft
 	case !slices.ContainsFunc(r.ApiKeys, fetches):
 		return mixed.Reject([]string{"the controller is older than Kafka 4.3: upgrade Kafka"})
 	}
@@ -140,7 +143,8 @@ func (u *Uplink) fetchKRaft(l **link, tail *uncommitted) error {
 	switch {
 	case p.SnapshotID.EndOffset >= 0 && p.SnapshotID.Epoch >= 0:
 		*tail = uncommitted{}
-		return u.fetchSnapshot(l, raftmeta.SnapshotID{EndOffset: p.SnapshotID.EndOffset, Epoch: p.SnapshotID.Epoch})
+		id := raftmeta.SnapshotID{EndOffset: p.SnapshotID.EndOffset, Epoch: p.SnapshotID.Epoch}
+		return u.fetchKRaftSnapshot(l, id)
 	case diverges && len(tail.batches) == 0:
 		return u.divergence(p)
 	case diverges:
@@ -200,10 +204,14 @@ func (u *Uplink) applyCommitted(tail *uncommitted) error {
 	return nil
 }
 
-// publishKRaft publishes the image of one of Kafka's snapshots.
-func (u *Uplink) publishKRaft(id raftmeta.SnapshotID, file []byte) error {
+// fetchKRaftSnapshot is like fetchSnapshot for Kafka's controllers.
+func (u *Uplink) fetchKRaftSnapshot(l **link, id raftmeta.SnapshotID) error {
+	file, err := u.readSnapshot(id, noReplica, u.quorumEpoch.Load(), u.toActive(l))
+	if err != nil {
+		return err
+	}
 	loader := metaimage.NewLoader(u.cfg.ClusterID)
-	_, err := metarecord.DecodeCheckpoint(file, func(r metarecord.Record) error {
+	_, err = metarecord.DecodeCheckpoint(file, func(r metarecord.Record) error {
 		mixed.Translate(r)
 		return loader.Add(r)
 	})
@@ -244,6 +252,9 @@ func (u *Uplink) beatKRaft(a *heartbeatTarget) error {
 	var err error
 	if a.link == nil {
 		a.link, err = u.dial(at, changes)
+	}
+	if !u.underKafka() { // this loop ends, and Moldau's controller would take its closed connection for a crash
+		return nil
 	}
 	var sent heartbeatSent
 	if err == nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/middle"
 )
@@ -31,7 +32,7 @@ func (u *Uplink) session() {
 	defer timer.Stop()
 	loops := map[string]*heartbeatControl{}
 	if u.cfg.Mixed {
-		u.start(func() { u.heartbeatLoop(activeKey, nil, nil) })
+		u.start(func() { u.heartbeatLoop(activeKey, u.switched, nil) })
 	}
 	var b backoff
 	for {
@@ -52,7 +53,7 @@ func (u *Uplink) session() {
 			b = backoff{}
 			u.state.hurry()
 		}
-		if !u.cfg.Mixed {
+		if !u.underKafka() {
 			u.syncHeartbeatLoops(loops)
 		}
 		u.watchClock()
@@ -82,7 +83,11 @@ func (u *Uplink) register(l **link) error {
 		rl.Name, rl.Host, rl.Port, rl.SecurityProtocol = e.Name, e.Host, e.Port, e.SecurityProtocol
 		req.Listeners = append(req.Listeners, rl)
 	}
-	for _, f := range u.cfg.Features {
+	features := u.cfg.Features
+	if u.underKafka() {
+		features = mixed.Features()
+	}
+	for _, f := range features {
 		rf := kmsg.NewBrokerRegistrationRequestFeature()
 		rf.Name, rf.MinSupportedVersion, rf.MaxSupportedVersion = f.Name, f.Min, f.Max
 		req.Features = append(req.Features, rf)
@@ -90,7 +95,7 @@ func (u *Uplink) register(l **link) error {
 	for _, d := range u.cfg.Directories {
 		req.LogDirs = append(req.LogDirs, d)
 	}
-	if u.cfg.Proof != nil {
+	if u.cfg.Proof != nil { // Kafka's controller ignores it, but the request may be sent after the switch
 		proof := u.cfg.Proof()
 		proof.SetOn(req)
 	}
@@ -239,7 +244,7 @@ func (u *Uplink) beat(a *heartbeatTarget) error {
 	if u.BrokerEpoch() < 0 {
 		return nil
 	}
-	if u.cfg.Mixed {
+	if a.key == activeKey {
 		return u.beatKRaft(a)
 	}
 	if a.link == nil {

@@ -30,7 +30,8 @@ type Uplink struct {
 	wall   *middle.Watch // compares this node's wall clock with the cluster's
 	ids    idBlocks
 
-	quorumEpoch atomic.Int32 // the latest known epoch of Kafka's controllers
+	quorumEpoch atomic.Int32  // the latest known epoch of Kafka's controllers
+	switched    chan struct{} // closed when Moldau's controllers replace Kafka's
 
 	caughtUp     chan struct{} // see CaughtUp
 	caughtUpOnce sync.Once
@@ -63,6 +64,7 @@ func New(cfg Config) (*Uplink, error) {
 		slots:       make(chan struct{}, bound.Of("uplink.connections", forwardConnsMax, 2, 3)),
 		alterations: inbox.New[Alteration](alterationsLen), wall: middle.NewWatch(cfg.ClockDifferenceMax),
 	}
+	u.switched = make(chan struct{})
 	u.commits = patience.Timeout{Min: requestTimeout, Max: requestTimeoutMax}
 	u.state.init()
 	u.ids.init()
@@ -84,12 +86,7 @@ func (u *Uplink) start(run func()) {
 // Close stops the uplink and waits for its goroutines. Requests in flight fail.
 func (u *Uplink) Close() {
 	u.end()
-	u.mu.Lock()
-	open := slices.Clone(u.conns)
-	u.mu.Unlock()
-	for _, l := range open {
-		_ = l.conn.Close() // interrupts pending reads and writes
-	}
+	u.closeAll()
 	u.wg.Wait()
 	u.removeOnEnd()
 }
@@ -122,6 +119,22 @@ var errMoved = errors.New("another controller became active")
 // controller that was active when changes was obtained. Otherwise it is for this controller whether
 // or not it is active.
 func (u *Uplink) dial(p endpoint, changes <-chan struct{}) (*link, error) {
+	l, err := u.connect(p, changes)
+	if err != nil {
+		return nil, err
+	}
+	err = u.checkCluster(l)
+	if err != nil {
+		u.target.unreachable(p)
+		u.hangUp(l)
+		return nil, err
+	}
+	u.target.reached(p)
+	return l, nil
+}
+
+// connect is like dial, but does not check the controller.
+func (u *Uplink) connect(p endpoint, changes <-chan struct{}) (*link, error) {
 	if p.addr == "" {
 		return nil, errNoController
 	}
@@ -140,12 +153,6 @@ func (u *Uplink) dial(p endpoint, changes <-chan struct{}) (*link, error) {
 	if err := u.track(l, changes); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	if err := u.checkCluster(l); err != nil {
-		u.target.unreachable(p)
-		u.hangUp(l)
-		return nil, err
-	}
-	u.target.reached(p)
 	return l, nil
 }
 
@@ -234,7 +241,7 @@ func (u *Uplink) call(l *link, req kmsg.Request, timeout time.Duration) (*link, 
 		u.hangUp(l)
 		return nil, nil, err
 	}
-	if f, ok := resp.(*kmsg.FetchResponse); ok && u.cfg.Mixed {
+	if f, ok := resp.(*kmsg.FetchResponse); ok && u.underKafka() {
 		u.followLeader(l.endpoint, f)
 	}
 	if notController(resp) {

@@ -40,6 +40,9 @@ func (f *Finder) FindKafkaCluster(ctx context.Context, addresses []string) (stri
 				return "", fmt.Errorf("the controller at %s does not reveal its cluster ID: %w: allow this "+
 					"broker's user to Alter the cluster until the broker has started once", address, err)
 			}
+			if errors.Is(err, uplink.ErrNotKRaft) {
+				err = fmt.Errorf("%w: remove moldau.mixed.cluster.enable if the controllers have been replaced", err)
+			}
 			reasons = append(reasons, fmt.Sprintf("%s: %v", address, err))
 		}
 		waits := strings.Join(reasons, "; ")

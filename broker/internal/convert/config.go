@@ -25,6 +25,7 @@ const (
 	// uncleanFile exists in importedDir if Kafka did not shut down cleanly.
 	uncleanFile = "moldau.unclean"
 
+	bootstrapName  = "bootstrap.checkpoint"
 	kafkaLockFile  = ".lock"
 	moldauLockFile = "moldau.lock"
 	tmpSuffix      = ".tmp"
@@ -56,8 +57,6 @@ type Report struct {
 	NodeID    int32  `json:"nodeId"`
 	// Unchanged is set if an earlier run has completed the conversion.
 	Unchanged bool `json:"unchanged"`
-	// ModeOnly is set if the import changes only the kind of controllers that a Moldau broker follows.
-	ModeOnly bool `json:"modeOnly,omitempty"`
 	// Replicas and Bytes describe the node's logs. Gaps is the number of offset gaps between their
 	// batches. Only an import sets these fields.
 	Replicas int   `json:"replicas"`
@@ -179,7 +178,8 @@ func (c *conversion) inUse(dir string) error {
 	if c.Settings.Mixed || c.isMixed() {
 		return fmt.Errorf("%s is in use by a running node: stop this broker", dir)
 	}
-	return fmt.Errorf("%s is in use by a running node: stop all nodes of the cluster", dir)
+	return fmt.Errorf("%s is in use by a running node: stop all nodes of the cluster, "+
+		"or only the controllers if all brokers run Moldau under Kafka's controllers", dir)
 }
 
 // finish releases the locks and returns the result of the conversion.

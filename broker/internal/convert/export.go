@@ -68,7 +68,7 @@ func (ex *exporter) run() error {
 		if !ex.Check {
 			err = ex.commit(importedDir, identity.ExportingName)
 		}
-	case ex.isMixed():
+	case ex.isMixed() && ex.shared == "": // with saved metadata, the broker has missed the switch of the controllers
 		err = ex.prepareMixed()
 	default:
 		err = ex.prepare()
@@ -175,7 +175,9 @@ func (ex *exporter) complete() error {
 		}
 		var obsolete []string
 		for _, info := range infos {
-			if isMoldauState(info.Name) || info.Dir && strings.HasSuffix(info.Name, seglog.DeletedFolderSuffix) {
+			deleted := info.Dir && strings.HasSuffix(info.Name, seglog.DeletedFolderSuffix)
+			// Without its checkpoint, Kafka's cleaner starts over, and removes the empty batches (ADR 0030).
+			if info.Name == seglog.CleanerFile || isMoldauState(info.Name) || deleted {
 				obsolete = append(obsolete, info.Name)
 			}
 		}
@@ -183,7 +185,8 @@ func (ex *exporter) complete() error {
 			return err
 		}
 	}
-	if err := removeAll(ex.FS, ex.Settings.MetadataDir, raftmeta.Folder, importedDir, keyring.ClusterFile); err != nil {
+	err := removeAll(ex.FS, ex.Settings.MetadataDir, raftmeta.Folder, importedDir, keyring.ClusterFile, bootstrapName)
+	if err != nil {
 		return err
 	}
 	return ex.commit(identity.ExportingName, raftmeta.Folder)

@@ -45,7 +45,7 @@ func (im *importer) run() error {
 		return err
 	}
 	if im.report.Unchanged {
-		return im.changeMode()
+		return im.repeat()
 	}
 	m, err := readKafkaMetadata(im.FS, im.metadata(raftmeta.Folder), im.report.ClusterID, im.Settings.IsController)
 	if err != nil {
@@ -96,7 +96,7 @@ func (im *importer) checkOwner() error {
 	return im.report.err()
 }
 
-// convert changes the directories. Only the last step prevents Kafka from using them.
+// convert changes the directories. Only the commit prevents Kafka from using them.
 func (im *importer) convert(dirs []*logDir) error {
 	clean := true
 	for _, d := range dirs {
@@ -116,7 +116,7 @@ func (im *importer) convert(dirs []*logDir) error {
 		if err := vfs.ReplaceFile(im.FS, dir, identity.PropertiesName, p.Encode()); err != nil {
 			return err
 		}
-		if err := removeAll(im.FS, dir, "bootstrap.checkpoint"); err != nil {
+		if err := removeAll(im.FS, dir, bootstrapName); err != nil {
 			return err
 		}
 	}
@@ -126,7 +126,11 @@ func (im *importer) convert(dirs []*logDir) error {
 	if err := im.sealMetadata(clean); err != nil {
 		return err
 	}
-	return im.commit(raftmeta.Folder, importedDir)
+	err := im.commit(raftmeta.Folder, importedDir)
+	if err != nil {
+		return err
+	}
+	return im.lockOutKafka()
 }
 
 // sealMetadata makes Kafka's metadata log durable, and records how Kafka shut down.

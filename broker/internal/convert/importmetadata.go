@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
@@ -77,8 +78,8 @@ func checkMetadata(img *metaimage.Image, set *config.Broker, report *Report) {
 	if img.TopicByName(shareTopic) != nil && !config.ResolveTopic(layersOf(img, set, shareTopic)).Compact {
 		report.warn("topic %s is not compacted and will grow: set cleanup.policy=compact after every share group has consumed from all of its partitions on Moldau", shareTopic)
 	}
-	if set.IsController {
-		checkBrokersStopped(img, report)
+	if set.IsController && mixed.HasMoldauBroker(img) {
+		report.Problems = append(report.Problems, mixed.SwitchProblems(img)...)
 	}
 	if set.IsController && !set.IsBroker {
 		for name := range img.Topics() {
@@ -136,7 +137,8 @@ func ownerOf(r metaimage.Resource) string {
 	return "broker " + r.Name
 }
 
-// importedImage converts Kafka's metadata. The result has the same offset, and the next epoch.
+// importedImage converts Kafka's metadata. The result has the next epoch. It has the same offset, or the next
+// one if brokers are running, because they ignore an image at their own offset.
 func importedImage(m *kafkaMetadata, set *config.Broker) (*metaimage.Image, error) {
 	img := m.image
 	static, _ := set.Static.Get(minInsync)
@@ -149,6 +151,12 @@ func importedImage(m *kafkaMetadata, set *config.Broker) (*metaimage.Image, erro
 		}
 		records = append(records, r)
 	}
+	offset := img.Offset()
+	switches := mixed.HasMoldauBroker(img)
+	if switches {
+		offset++
+		records = append(records, img.SwitchRecord(metaimage.Switch{Stage: metaimage.Switched, Offset: offset}))
+	}
 	for record := range img.Records() {
 		switch r := record.(type) {
 		case *metarecord.FeatureLevel:
@@ -156,7 +164,7 @@ func importedImage(m *kafkaMetadata, set *config.Broker) (*metaimage.Image, erro
 		case *metarecord.RegisterController, *metarecord.ZkMigrationState: // the controllers register again
 		case *metarecord.Topic:
 			r.KafkaHash = r.Name == kafka.OffsetsTopicName
-			records = append(append(records, r), derivedConfigs(img, set, r.Name, from.MinInsync)...)
+			records = append(append(records, r), derivedConfigs(img, set, r.Name, from.MinInsync, switches)...)
 		case *metarecord.Partition:
 			r.Directories = assignedDirectories(r)
 			records = append(records, r)
@@ -181,17 +189,23 @@ func importedImage(m *kafkaMetadata, set *config.Broker) (*metaimage.Image, erro
 			return nil, err
 		}
 	}
-	return loader.Image(img.Offset(), img.Epoch()+1), nil
+	return loader.Image(offset, img.Epoch()+1), nil
 }
 
 // derivedConfigs returns the properties that Moldau's controller writes when it creates a topic.
 // min.insync.replicas keeps the value that it had in Kafka, because Moldau's default is a majority.
-func derivedConfigs(img *metaimage.Image, set *config.Broker, topic, staticMinInsync string) (records []metarecord.Record) {
+func derivedConfigs(
+	img *metaimage.Image, set *config.Broker, topic, staticMinInsync string, switches bool,
+) (records []metarecord.Record) {
 	layers := layersOf(img, set, topic)
 	inherited, _ := layers.DefaultBroker.Get(minInsync)
 	for _, p := range append(config.CreationConfigs(layers), config.Property{Name: minInsync, Value: cmp.Or(inherited, staticMinInsync)}) {
-		if p.Name == durability && (topic == kafka.OffsetsTopicName || topic == kafka.TransactionsTopicName) {
-			p.Value = kafka.DurabilitySync.String() // these topics do not inherit the node's durability
+		switch {
+		case p.Name != durability:
+		case switches: // until the finalization
+			p.Value = kafka.DurabilityOS.String()
+		case kafka.IsAlwaysSynced(topic):
+			p.Value = kafka.DurabilitySync.String()
 		}
 		if _, explicit := layers.Topic.Get(p.Name); !explicit {
 			records = append(records, &metarecord.Config{ResourceType: int8(metaimage.ResourceTopic), ResourceName: topic, Name: p.Name, Value: &p.Value, Derived: true})

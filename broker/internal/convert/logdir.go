@@ -107,7 +107,8 @@ func (c *conversion) offsets(dir, name string) map[seglog.PartitionName]int64 {
 // Such an entry is wrong after Kafka has used the directory.
 func isMoldauState(name string) bool {
 	name = strings.TrimSuffix(name, tmpSuffix)
-	return strings.HasPrefix(name, journalPrefix) || witness.Is(name) || name == identity.MixedName ||
+	isMark := name == identity.MixedName || name == identity.SwitchedName
+	return strings.HasPrefix(name, journalPrefix) || witness.Is(name) || isMark ||
 		slices.Contains([]string{"moldau.history", "moldau.marks", "moldau.recovery", "moldau.reserve", "moldau.restore", "moldau.restoring", obsoleteDir}, name)
 }
 

@@ -33,17 +33,6 @@ func checkJoin(img *metaimage.Image, set *config.Broker, report *Report) {
 	}
 }
 
-// checkBrokersStopped reports the Moldau brokers that a controller's metadata shows in service. They would keep their
-// leaderships without following the new controllers.
-func checkBrokersStopped(img *metaimage.Image, report *Report) {
-	for id, b := range img.Brokers() {
-		if !b.Fenced && metaimage.LevelOf(b.Features) != metaimage.LevelNone {
-			report.reject("Moldau broker %d is in service, and the controllers cannot be replaced under "+
-				"running brokers: stop all brokers while Kafka's controllers run, and then stop the controllers", id)
-		}
-	}
-}
-
 // isMixed reports whether the directories belong to a Moldau broker in a Kafka cluster.
 func (c *conversion) isMixed() bool { return identity.IsMixed(c.FS, c.dirs()...) }
 
@@ -52,7 +41,7 @@ func (im *importer) storeMode() error {
 	for _, dir := range im.dirs() {
 		var err error
 		if im.Settings.Mixed {
-			err = identity.MarkMixed(im.FS, dir)
+			err = identity.Mark(im.FS, identity.MixedName, dir)
 		} else {
 			err = removeAll(im.FS, dir, identity.MixedName)
 		}
@@ -63,31 +52,32 @@ func (im *importer) storeMode() error {
 	return nil
 }
 
-// changeMode handles a node that already belongs to Moldau. Without --mixed, a broker in a Kafka cluster becomes an
-// imported broker, which waits for Moldau's controllers. Until it has registered with them, --mixed undoes that.
-func (im *importer) changeMode() error {
-	state, err := ReadState(im.FS, im.Settings.MetadataDir)
-	if err != nil || im.isMixed() == im.Settings.Mixed {
-		return err
-	}
-	im.report.Unchanged = false
-	im.report.ModeOnly = true
+// repeat handles a node that already belongs to Moldau.
+func (im *importer) repeat() error {
 	switch {
-	case state.Imported:
-	case im.Settings.Mixed:
+	case im.Settings.Mixed && !im.isMixed():
+		im.report.Unchanged = false
 		im.report.reject("the node belongs to a cluster with Moldau's controllers, and cannot join a Kafka cluster")
-	case !im.running: // the logs were never synced, and the new controllers would take them for complete
-		_, err = im.checkStopped()
+	case im.isMixed() && !im.Settings.Mixed:
+		im.report.warn("the broker follows Kafka's controllers until Moldau's replace them, and needs no import")
+	case !im.Check:
+		return im.lockOutKafka()
 	}
-	if err = errors.Join(err, im.report.err()); err != nil || im.Check {
+	return im.report.err()
+}
+
+// lockOutKafka makes the start of Kafka fail on an imported controller. Kafka would otherwise create an empty metadata
+// log, and a majority of such controllers would be a second quorum with the cluster's ID. Kafka reads bootstrapName
+// before it opens the log, and cannot read a directory.
+func (im *importer) lockOutKafka() error {
+	if im.Settings.IsBroker {
+		return nil
+	}
+	err := im.FS.MkdirAll(im.metadata(bootstrapName))
+	if err != nil {
 		return err
 	}
-	if !state.Imported {
-		if err := im.writeEmptyLog(importedDir); err != nil {
-			return err
-		}
-	}
-	return im.storeMode()
+	return syncDir(im.FS, im.Settings.MetadataDir)
 }
 
 // prepareMixed is like prepare for a broker in a Kafka cluster.

@@ -9,7 +9,6 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
-	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 )
@@ -77,28 +76,19 @@ func TestMixedImportRejectsOldCluster(t *testing.T) {
 	}
 }
 
-// A broker changes its controllers only through an import after a clean stop, and can go back until it has started.
-func TestChangeOfMode(t *testing.T) {
+// A broker needs no import for the switch, and can be exported alone only until it has seen Moldau's controllers.
+func TestSwitchedBrokerCannotGoBackAlone(t *testing.T) {
 	fsys := mixedBroker(t)
-	if err := startable(fsys); err == nil || !strings.Contains(err.Error(), config.MixedProperty) {
-		t.Errorf("a start without the mode: %v", err)
-	}
-	killed := fsys.Clone()
-	check(t, killed.Remove("/b/"+seglog.CleanShutdownFile))
-	if _, err := Import(brokerConfig(killed)); !errors.Is(err, ErrRejected) {
-		t.Errorf("an import after a kill: %v", err)
-	}
-
 	must(Import(brokerConfig(fsys)))
-	if startableMixed(fsys) == nil || !must(ReadState(fsys, "/a")).Imported {
-		t.Error("the broker does not wait for Moldau's controllers")
-	}
-	back := fsys.Clone()
-	check(t, importMixed(back))
-	check(t, startableMixed(back))
+	check(t, startableMixed(fsys))
+	check(t, exportBroker(fsys.Clone()))
 
-	check(t, Complete(fsys, "/a", State{Imported: true}))
-	if err := importMixed(fsys); !errors.Is(err, ErrRejected) {
-		t.Errorf("going back after the first start: %v", err)
+	check(t, identity.Mark(fsys, identity.SwitchedName, "/b"))
+	for name, attempt := range map[string]func(vfs.FS) error{
+		"start in the mode": startableMixed, "import": importMixed, "export": exportBroker,
+	} {
+		if attempt(fsys) == nil {
+			t.Errorf("%s: no error", name)
+		}
 	}
 }

@@ -143,7 +143,7 @@ func TestModeNeedsItsSyncs(t *testing.T) {
 	const mark = "/a/" + identity.MixedName
 	test := func(wrap func(vfs.FS) vfs.FS) error {
 		fsys := kafkaBroker().disk()
-		check(t, identity.MarkMixed(wrap(fsys), "/a"))
+		check(t, identity.Mark(wrap(fsys), identity.MixedName, "/a"))
 		for seed := range uint64(20) {
 			if !bytes.Equal(contents(powerLoss(fsys, seed))[mark], contents(fsys)[mark]) {
 				return fmt.Errorf("seed %d: the mark is missing or incomplete", seed)
@@ -153,6 +153,23 @@ func TestModeNeedsItsSyncs(t *testing.T) {
 	}
 	check(t, test(func(f vfs.FS) vfs.FS { return f }))
 	requireSyncs(t, test, []vfstest.Place{
-		"identity.MarkMixed ReplaceFile.Sync", "identity.MarkMixed ReplaceFile.SyncDir",
+		"identity.Mark ReplaceFile.Sync", "identity.Mark ReplaceFile.SyncDir",
 	})
+}
+
+// A mark that returned after a power loss would make all replicas count as damaged.
+func TestRemovalOfMixedMarkIsDurable(t *testing.T) {
+	test := func(wrap func(vfs.FS) vfs.FS) error {
+		fsys := kafkaBroker().disk()
+		check(t, identity.Mark(fsys, identity.MixedName, "/a"))
+		check(t, identity.UnmarkMixed(wrap(fsys), "/a"))
+		for seed := range uint64(20) {
+			if identity.IsMixed(powerLoss(fsys, seed), "/a") {
+				return fmt.Errorf("seed %d: the mark has returned", seed)
+			}
+		}
+		return nil
+	}
+	check(t, test(func(f vfs.FS) vfs.FS { return f }))
+	requireSyncs(t, test, []vfstest.Place{"identity.UnmarkMixed SyncDir"})
 }

@@ -5,7 +5,7 @@
 // the records, batches and error codes that the two products use differently.
 //
 // The packages that speak to peers apply these decisions, each in a file named mixed.go. None of that
-// code runs unless moldau.mixed.cluster.enable is set.
+// code runs unless moldau.mixed.cluster.enable is set, or the controllers have been switched.
 //
 // Invariants:
 //   - A broker counts as a Kafka broker only if it is registered, and only in a mixed cluster.

@@ -155,16 +155,43 @@ func TestCloseGaps(t *testing.T) {
 	}
 }
 
-func TestRemainder(t *testing.T) {
-	whole := batchOf(t, 5, 9, 3)
-	h, _, _, _ := batch.Next(whole)
-	for offset, want := range map[int64]string{5: "", 6: "6-9/e3/0", 9: "9-9/e3/0"} {
-		if rest, err := Remainder(h, whole, offset); err != nil || describe(rest) != want {
-			t.Errorf("from %d: %q and %v, want %q", offset, describe(rest), err, want)
+func TestOpenGaps(t *testing.T) {
+	filler := func(first, end int64) []byte { return appendEmpty(nil, first, end, 3) }
+	ofProducer := func(b []byte) []byte {
+		const producerIDAt = 43
+		copy(b[producerIDAt:], make([]byte, 8))
+		h, _, _, _ := batch.Next(b)
+		batch.Extend(b, h.LastOffset()) // computes the checksum
+		return b
+	}
+	log := func() []byte {
+		return slices.Concat(filler(0, 5), batchOf(t, 5, 9, 3), ofProducer(filler(10, 12)), ofProducer(filler(12, 14)),
+			batchOf(t, 14, 14, 3), filler(15, 20))
+	}
+	isLast := func(h batch.Header) bool { return h.LastOffset() == 13 }
+	for _, c := range []struct {
+		records     []byte
+		offset, end int64
+		want        string
+	}{
+		{log(), 0, 30, "5-5/e3/1 12-13/e3/0 14-14/e3/1"},
+		{log()[batch.HeaderSize:], 6, 30, "12-13/e3/0 14-14/e3/1"},
+		{filler(15, 20), 15, 30, ""},
+		{filler(15, 20), 17, 20, "17-19/e3/0"},
+		{batchOf(t, 5, 9, 3), 5, 10, "5-9/e3/1"},
+		{ofProducer(batchOf(t, 5, 13, 3)), 5, 30, "5-13/e3/1"},
+		{ofProducer(batchOf(t, 5, 12, 3)), 5, 30, "5-5/e3/1"},
+	} {
+		before := describe(c.records)
+		opened, _, err := OpenGaps(c.records, Fetch{Offset: c.offset, End: c.end, IsLast: isLast})
+		if err != nil || describe(opened) != c.want {
+			t.Errorf("%s from %d to %d: %q and %v, want %q", before, c.offset, c.end, describe(opened), err, c.want)
 		}
 	}
-	whole[len(whole)-1] ^= 1
-	if _, err := Remainder(h, whole, 6); err == nil {
-		t.Error("a corrupt batch was replaced with an empty one")
+	corrupt := batchOf(t, 5, 9, 3)
+	corrupt[len(corrupt)-1] ^= 1
+	_, _, err := OpenGaps(corrupt, Fetch{Offset: 6, End: 30})
+	if err == nil {
+		t.Error("a corrupt batch has become a gap")
 	}
 }

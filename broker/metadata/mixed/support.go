@@ -38,6 +38,12 @@ func Features() []kafka.FeatureRange {
 	}
 }
 
+// Active reports whether an image comes from Kafka's controllers. enabled is moldau.mixed.cluster.enable, with which
+// the broker has started.
+func Active(enabled bool, img *metaimage.Image) bool {
+	return enabled && img.Switch().Stage == metaimage.NoSwitch
+}
+
 // IsKafka reports whether a broker of a mixed cluster runs Apache Kafka. Every Moldau broker in such a
 // cluster registers its cluster level. It returns false for a broker that is not registered.
 func IsKafka(b *metaimage.Broker) bool {

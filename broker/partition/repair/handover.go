@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/leaderracks"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/storage/seglog/logdir"
 )
 
@@ -21,7 +22,7 @@ const handOverEvery = time.Second
 // A preferred replica that does not lead sends the request too. The controller rejects it, but learns
 // that it must not elect this replica yet.
 func (a *attempt) handOver() {
-	if a.s.cfg.Mixed { // Kafka's controller has no such request
+	if mixed.Active(a.s.cfg.Mixed, a.s.cfg.Manager.Image()) { // Kafka's controller has no such request
 		return
 	}
 	if !slices.ContainsFunc(a.c.known, func(h logdir.Hole) bool { return h.To > a.v.Start }) {

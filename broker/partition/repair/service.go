@@ -35,7 +35,7 @@ const (
 
 // Config configures a Service. All fields are required.
 type Config struct {
-	// Mixed is set if Kafka's controllers manage the cluster.
+	// Mixed is set if the broker has started under Kafka's controllers.
 	Mixed bool
 
 	NodeID  int32

@@ -18,6 +18,7 @@ type flushState struct {
 	points ring.Ring[flushPoint]
 	end    int64      // one past the last offset that the latest requested sync covers
 	at     clock.Mono // when that sync was requested
+	owed   int64      // the end of the log when its durability changed to `sync`, or 0
 }
 
 // flushPoint is a sync that flush.messages triggered.
@@ -42,6 +43,15 @@ func (r *Replica) flushDue(now Times, ready *Ready) {
 	}
 }
 
+// flushOwed requests a sync of the records that were written before the durability changed to `sync` (rule K6).
+func (r *Replica) flushOwed(now Times, ready *Ready) {
+	if r.owesSync() && r.writable() && r.flushes.end < r.flushes.owed {
+		r.flush(now, ready)
+	}
+}
+
+func (r *Replica) owesSync() bool { return r.durable < r.flushes.owed }
+
 // unflushed returns the number of records that no completed or requested sync covers.
 func (r *Replica) unflushed() int64 { return r.log.Next() - max(r.flushes.end, r.durable) }
 
@@ -61,6 +71,7 @@ func (r *Replica) flushesDone() {
 // operations may have been dropped with the records.
 func (r *Replica) discardFlushes(end int64) {
 	r.flushes.end = 0
+	r.flushes.owed = min(r.flushes.owed, end)
 	for r.flushes.points.Len() > 0 && r.flushes.points.Back().upTo > end {
 		r.flushes.points.PopBack()
 	}

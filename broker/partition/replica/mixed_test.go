@@ -124,3 +124,23 @@ func TestUnchangedISREndsTheProposals(t *testing.T) {
 		t.Errorf("the leader still waits for the follower, and proposes %+v", ready.Proposals)
 	}
 }
+
+func TestChangeOfDurabilitySyncsTheLog(t *testing.T) {
+	r, _ := leaderOfTen(func(*Role) {})
+	r.cfg.Durability = kafka.DurabilityOS
+	r.durable = 4
+	cfg := r.cfg
+	cfg.Durability = kafka.DurabilitySync
+	r.SetConfig(cfg)
+	var ready Ready
+	r.Apply(Times{}, r.role, &ready)
+	r.Apply(Times{}, r.role, &ready)
+	status := r.Status()
+	if len(ready.Ops) != 1 || ready.Ops[0].Kind != seglog.OpSync || !status.OwesSync || status.Durable != 4 {
+		t.Fatalf("the operations are %+v, and the status is %+v", ready.Ops, status)
+	}
+	r.Done(Times{}, seglog.Done{Kind: seglog.Durable, UpTo: 10}, &ready)
+	if r.Status().OwesSync {
+		t.Error("the replica still owes a sync")
+	}
+}

@@ -92,10 +92,16 @@ func (c *Config) ensureDefaults() {
 	}
 }
 
-// SetConfig applies a changed topic configuration. The replica's identity and durability do not
-// change.
+// SetConfig applies a changed topic configuration. The replica's identity does not change, and its
+// durability only from `os` to `sync`. The disk worker must already have the new durability.
 func (r *Replica) SetConfig(cfg Config) {
-	cfg.ID, cfg.Topic, cfg.NodeID, cfg.Durability = r.cfg.ID, r.cfg.Topic, r.cfg.NodeID, r.cfg.Durability
+	cfg.ID, cfg.Topic, cfg.NodeID = r.cfg.ID, r.cfg.Topic, r.cfg.NodeID
+	switch {
+	case r.cfg.Durability == kafka.DurabilitySync:
+		cfg.Durability = kafka.DurabilitySync
+	case cfg.Durability == kafka.DurabilitySync:
+		r.flushes.owed = r.log.Next()
+	}
 	cfg.Incarnation, cfg.Out = r.cfg.Incarnation, r.cfg.Out
 	cfg.ensureDefaults()
 	r.cfg = cfg
@@ -127,6 +133,7 @@ func (r *Replica) Producers() seglog.ProducerCopy { return r.log.Producers().Cop
 func (r *Replica) Status() Status {
 	awaited, awaitedSince := r.awaited()
 	return Status{
+		OwesSync: r.owesSync(), UncleanEpoch: r.uncleanEpoch,
 		Awaited: awaited, AwaitedSince: awaitedSince, Held: r.state == roleElected && r.held(),
 		Leader: r.leading(), LeaderEpoch: r.role.LeaderEpoch, PartitionEpoch: r.role.PartitionEpoch,
 		LocalStart: r.log.LogStart(), UploadedTo: r.uploadedTo(), RemoteBytes: r.remoteBytes(), CatchUpBytes: r.catchUpBytes(), CatchUpSince: r.catchUpSince(),

@@ -54,6 +54,7 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	r.rewind(now, ready)
 	r.followDeletion(now, ready)
 	r.followRoot(ready)
+	r.flushOwed(now, ready)
 	r.advance(now, ready)
 	r.propose(now, ready)
 }

@@ -63,6 +63,7 @@ func (r *Replica) Tick(now Times, ready *Ready) {
 		r.expireRejections(now)
 	}
 	r.flushDue(now, ready)
+	r.flushOwed(now, ready)
 	if r.leading() {
 		r.advance(now, ready) // a follower that held back the high watermark may have failed to join the ISR
 	}
@@ -74,7 +75,7 @@ func (r *Replica) Tick(now Times, ready *Ready) {
 func (r *Replica) RestsUntil() clock.Mono {
 	flushes := r.cfg.Durability == kafka.DurabilityOS && r.unflushed() > 0
 	switch {
-	case !r.settled(), r.timers.retentionSoon, flushes:
+	case !r.settled(), r.timers.retentionSoon, flushes, r.owesSync():
 		return 0
 	case r.tiered(), r.role.Mirror != nil:
 		return 0

@@ -348,8 +348,10 @@ type Status struct {
 	OldestOpen     int64 // when the oldest open transaction began, ms; -1 for none
 	Waiting        int   // requests that wait for an ack
 	Offline        bool
-	Held           bool // elected, but must not lead (rule K3)
-	Full           bool // appends are rejected until the disk has space
+	Held           bool  // elected, but must not lead (rule K3)
+	OwesSync       bool  // records from before a change of the durability are not synced yet
+	UncleanEpoch   int32 // the latest leader epoch of an unclean election that this run has seen, or 0
+	Full           bool  // appends are rejected until the disk has space
 	Standing       seglog.Standing
 	LocalStart     int64 // the first offset on disk; above LogStart only if the partition is tiered
 	UploadedTo     int64 // the first offset that is not in the object store; -1 if the partition is not tiered

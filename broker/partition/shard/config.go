@@ -23,6 +23,8 @@ type TopicConfig struct {
 	Settings Settings
 	// AcceptsLoss is unclean.leader.election.enable.
 	AcceptsLoss bool
+	// WasOS is set if the last run may have written the logs with durability `os`, whatever they have now.
+	WasOS bool
 }
 
 // Config configures a Manager. All fields must be set unless their comments allow otherwise.
@@ -78,7 +80,7 @@ type Config struct {
 	MoveRate func() int64
 	// MoveThreads is the number of replicas that are copied concurrently, or 0 for one per directory.
 	MoveThreads int
-	// Mixed is set if Kafka's controllers manage the cluster.
+	// Mixed is set if Kafka's controllers have registered this incarnation.
 	Mixed bool
 	// OfflineAtStart is set if a configured log directory is missing from Dirs.
 	OfflineAtStart bool

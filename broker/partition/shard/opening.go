@@ -120,6 +120,9 @@ func (m *Manager) adopt(img *metaimage.Image, r recovered, cfg TopicConfig) {
 		m.cfg.Events.Emit(ReplicaNotOpened{Topic: r.topic, ID: r.id, Err: err})
 		return
 	}
+	if cfg.WasOS && cfg.Options.Durability == kafka.DurabilitySync {
+		st.Evidence.Recorded = seglog.Classify(kafka.DurabilityOS, st.Evidence)
+	}
 	cfg.Replica.ID, cfg.Replica.Topic = r.id, r.topic
 	h := m.assignShard(img, part, replica.New(m.nextIncarnation(cfg.Replica), st), cfg, r.topic, r.id)
 	if h != nil {

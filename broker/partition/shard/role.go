@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/partition/replica"
 	"github.com/moldau/moldau/broker/storage/seglog"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
@@ -34,7 +35,7 @@ func (m *Manager) role(img *metaimage.Image, topic string, p *metaimage.Partitio
 	for _, d := range p.Doubtful {
 		r.Doubted = append(r.Doubted, d.BrokerID)
 	}
-	if m.cfg.Mixed {
+	if mixed.Active(m.cfg.Mixed, img) {
 		adaptToKafka(&r, img, new(m.topic(img, topic)))
 	}
 	return r

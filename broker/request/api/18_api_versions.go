@@ -8,8 +8,10 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
 	"github.com/moldau/moldau/broker/metadata/metarecord"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/extension"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
 )
 
@@ -81,6 +83,11 @@ func (h *Handler) apiVersions(req *server.Request, r *kmsg.ApiVersionsRequest) k
 	resp.ApiKeys = h.rules.apiKeys()
 	img := h.cfg.Manager.Image()
 	h.rules.addFeatures(r, resp, img)
+	_, asked := metarecord.Level(resp)
+	if asked && h.cfg.Unfinalized != nil && h.cfg.Unfinalized() {
+		resp.SupportedFeatures = append(resp.SupportedFeatures,
+			kmsg.ApiVersionsResponseSupportedFeature{Name: extension.FeatureUnfinalized, MaxVersion: 1})
+	}
 	if usergroups.Marked(&r.UnknownTags) && h.cfg.Logins.AssignsGroups() {
 		usergroups.Mark(&resp.UnknownTags)
 	}
@@ -127,7 +134,7 @@ func (t *ruleTable) addFeatures(r *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersio
 		sf.Name, sf.MinVersion, sf.MaxVersion = f.name, f.min, f.max
 		resp.SupportedFeatures = append(resp.SupportedFeatures, sf)
 	}
-	if !t.mixed { // a Kafka cluster has no level
+	if !mixed.Active(t.mixed, img) { // a Kafka cluster has no level
 		metarecord.SetLevel(r, resp, int16(img.Level()))
 	}
 	if _, asked := metarecord.Level(resp); asked { // Kafka's tools list only Kafka's features

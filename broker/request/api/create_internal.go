@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/metaimage"
+	"github.com/moldau/moldau/broker/metadata/mixed"
 	"github.com/moldau/moldau/broker/partition/coord"
 )
 
@@ -52,7 +53,7 @@ func (h *Handler) internalTopic(name string) kmsg.CreateTopicsRequestTopic {
 	t.NumPartitions, t.ReplicationFactor = -1, -1
 	k := h.cfg.Coordinators.Of(name)
 	if k == nil {
-		if h.cfg.Settings.Mixed {
+		if h.underKafka() {
 			setKafkaDefaults(&t, h.cfg.Settings)
 		}
 		return t
@@ -61,7 +62,11 @@ func (h *Handler) internalTopic(name string) kmsg.CreateTopicsRequestTopic {
 	if k.ReplicationFactor > 0 {
 		t.ReplicationFactor = k.ReplicationFactor
 	}
-	for _, c := range k.Configs {
+	configs := k.Configs
+	if h.underKafka() {
+		configs = mixed.TopicConfigs(k.KeyType, configs)
+	}
+	for _, c := range configs {
 		entry := kmsg.NewCreateTopicsRequestTopicConfig()
 		entry.Name, entry.Value = c[0], ptr(c[1])
 		t.Configs = append(t.Configs, entry)

@@ -196,9 +196,11 @@ func (c *followerConn) readRecords(fp *fetchPartition, p *fetchsession.FollowerP
 	if p.TakeVerification() {
 		fp.handle.Verify(fp.plan(budget))
 	}
-	sent := c.refer(fp, p) || fp.read(budget)
-	if sent && c.standard {
-		fp.startAtFetchOffset()
+	var sent bool
+	if c.standard {
+		sent = c.h.readForKafka(fp, budget, follower)
+	} else {
+		sent = c.refer(fp, p) || fp.read(budget)
 	}
 	if sent && c.h.cfg.Throttle != nil {
 		bytes, _ := fp.records()

@@ -50,6 +50,8 @@ type Controllers interface {
 
 // Config configures a Handler. All fields are required unless noted otherwise.
 type Config struct {
+	// Unfinalized reports whether the broker has not completed a switch from Kafka's controllers. It may be nil.
+	Unfinalized func() bool
 	NodeID      int32
 	ClusterID   string
 	Settings    *config.Broker

@@ -4,23 +4,30 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metadata/mixed"
+	"github.com/moldau/moldau/broker/partition/shard"
 	"github.com/moldau/moldau/broker/request/server"
 	"github.com/moldau/moldau/broker/storage/batch"
-	"github.com/moldau/moldau/broker/storage/seglog/logdir"
+	"github.com/moldau/moldau/broker/storage/seglog"
 )
 
 // This file serves the requests that differ while Kafka's controllers manage the cluster.
 
+// underKafka reports whether Kafka's controllers manage the cluster.
+func (h *Handler) underKafka() bool {
+	return h.cfg.Settings.Mixed && mixed.Active(true, h.cfg.Manager.Image())
+}
+
 // needsStandardSession reports whether a follower may run Apache Kafka. Its registration can arrive after its first
 // request, and both products understand a standard session.
 func (h *Handler) needsStandardSession(r *fetchRequest) bool {
-	if !h.cfg.Settings.Mixed {
+	if !h.underKafka() {
 		return false
 	}
 	b := h.cfg.Manager.Image().Broker(r.replica)
@@ -40,47 +47,71 @@ func (c *followerConn) listAll() {
 	})
 }
 
-// startAtFetchOffset replaces the records for a Kafka follower if their first batch starts below the fetch offset.
-func (p *fetchPartition) startAtFetchOffset() {
-	if p.extent == nil || p.extent.Dense() {
-		return
+// readForKafka is like fetchPartition.read for a follower that may run Apache Kafka (see mixed.OpenGaps).
+func (h *Handler) readForKafka(p *fetchPartition, budget *responseBudget, follower int32) bool {
+	f := mixed.Fetch{Offset: p.result.Plan.From, End: p.result.Plan.UpTo, IsLast: lastBatches(p.handle)}
+	for before := *budget; p.read(budget); *budget = before {
+		ext := p.extent
+		if ext.Dense() {
+			return true
+		}
+		records := make([]byte, ext.Len)
+		_, err := ext.File.ReadAt(records, ext.Off)
+		if err == nil && mixed.AllDense(records) {
+			ext.NoteDense()
+			return true
+		}
+		var next int64
+		if err == nil {
+			records, next, err = mixed.OpenGaps(records, f)
+		}
+		switch {
+		case !ext.Valid():
+			p.code = kafka.ErrNotLeaderOrFollower
+		case err != nil:
+			ext.Suspect()
+			p.code = kafka.ErrKafkaStorageError
+		case !mixed.IsKafka(h.cfg.Manager.Image().Broker(follower)): // a Moldau follower would reject the gaps
+			p.code = kafka.ErrUnknownLeaderEpoch
+		case len(records) > 0:
+			ext.Replace(records, func([]byte) {})
+			ext.Next = next
+			return true
+		}
+		ext.Release()
+		p.extent = nil
+		if p.code != kafka.ErrNone {
+			return false
+		}
+		p.result.Plan.From, p.result.Plan.Start = next, seglog.Unknown()
 	}
-	rest, next, err := remainder(p.extent, p.result.Plan.From)
-	switch {
-	case err != nil:
-		p.code = kafka.ErrKafkaStorageError
-	case rest != nil:
-		p.extent.Replace(rest, func([]byte) {})
-		p.extent.Next = next
-	}
+	return false
 }
 
-// remainder returns the result of mixed.Remainder for an extent's first batch, and the offset after that batch.
-func remainder(ext *logdir.Extent, from int64) (rest []byte, next int64, err error) {
-	whole := make([]byte, batch.HeaderSize)
-	if _, err := ext.File.ReadAt(whole, ext.Off); err != nil {
-		return nil, 0, err
+// lastBatches returns mixed.Fetch.IsLast for a partition. The first call queries the replica.
+func lastBatches(replica *shard.Handle) func(batch.Header) bool {
+	producers := sync.OnceValue(func() map[int64]int64 {
+		q := shard.Query{Handle: replica, Kind: shard.QueryProducers}
+		if !q.Do() || q.Code != kafka.ErrNone {
+			return nil
+		}
+		lastOffsets := map[int64]int64{}
+		for _, e := range q.Producers.Entries() {
+			lastOffsets[e.ProducerID] = e.LastOffset
+		}
+		return lastOffsets
+	})
+	return func(h batch.Header) bool {
+		lastOffsets := producers()
+		last, known := lastOffsets[h.ProducerID]
+		return lastOffsets == nil || (known && last == h.LastOffset())
 	}
-	h, err := batch.ParseHeader(whole)
-	if err != nil || h.BaseOffset >= from || h.IsDense() {
-		return nil, 0, err
-	}
-	if int64(h.Size()) > ext.Len {
-		return nil, 0, errors.New("the first batch exceeds the extent")
-	}
-	whole = make([]byte, h.Size())
-	if _, err := ext.File.ReadAt(whole, ext.Off); err != nil {
-		return nil, 0, err
-	}
-	rest, err = mixed.Remainder(h, whole, from)
-	return rest, h.NextOffset(), err
 }
 
 // listsLogEnd reports whether ListOffsets comes from a Kafka follower. Such a follower needs the log end offset, even
 // while the high watermark waits for that follower to join the ISR.
 func (h *Handler) listsLogEnd(req *server.Request, r *kmsg.ListOffsetsRequest) bool {
-	set := h.cfg.Settings
-	return set.Mixed && r.ReplicaID >= 0 && req != nil && set.BetweenBrokers(req.Conn.Listener.Name)
+	return h.underKafka() && r.ReplicaID >= 0 && req != nil && h.cfg.Settings.BetweenBrokers(req.Conn.Listener.Name)
 }
 
 // checkForKafka validates the new values of a broker resource, which Kafka's controller does not do. applies is

@@ -179,7 +179,7 @@ type ruleTable struct {
 	byKey  [kmsg.MaxKey + 1]*rule
 	served [kmsg.MaxKey + 1]versions
 	keys   []int16
-	// mixed is set if Kafka's controllers manage the cluster.
+	// mixed is set if the broker has started under Kafka's controllers.
 	mixed bool
 }
 

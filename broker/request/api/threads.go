@@ -22,7 +22,7 @@ func (j threadErrors) check(h *Handler, kind kmsg.ConfigResourceType, name strin
 	}
 	change.All = name == ""
 	applies := change.All || name == strconv.Itoa(int(h.cfg.NodeID))
-	if h.cfg.Settings.Mixed {
+	if h.underKafka() {
 		if err := checkForKafka(change, applies); err != nil {
 			j[name] = err.Error()
 			return

@@ -212,6 +212,13 @@ func replicationEvents() []Event {
 				"`moldau doctor` to find the slow replica. Use `acks=all` for records that must not be lost.",
 		},
 		{
+			Name:    "controllers-switched",
+			Level:   "INFO",
+			Meaning: "The broker follows Moldau's controllers instead of Kafka's, and rejects Kafka's from now on.",
+			Attrs:   []Attr{{"controller", "the address of the active controller"}},
+			Action:  "Run `moldau cluster finalize` when all brokers have logged this.",
+		},
+		{
 			Name:  "leadership-held",
 			Level: "ERROR",
 			Meaning: "In a Kafka cluster, the controller has elected this replica uncleanly. It serves nothing, " +

@@ -23,11 +23,13 @@ type FinalizeOptions struct {
 	DryRun bool
 }
 
-// Finalization is the result of Finalize. The levels are equal if nothing was pending.
+// Finalization is the result of Finalize. The levels are equal if no upgrade was pending.
 type Finalization struct {
 	Previous int16 `json:"previousLevel"`
 	Level    int16 `json:"level"`
 	DryRun   bool  `json:"dryRun"`
+	// Switch is set if a switch from Kafka's controllers was pending.
+	Switch bool `json:"switch,omitempty"`
 }
 
 // Levels returns the cluster level as one broker reports it.
@@ -36,7 +38,8 @@ func (c *Client) Levels(ctx context.Context) (clusterlevel.State, error) {
 }
 
 // Finalize raises the cluster level, after which older releases cannot run in the cluster. It
-// changes nothing if the cluster has reached the level. If a node does not support the level, the
+// also completes a switch from Kafka's controllers, and waits until all brokers in service have synced
+// their replicas. It changes nothing if neither is pending. If a node does not support the level, the
 // error matches kerr.InvalidUpdateVersion and names the node.
 func (c *Client) Finalize(ctx context.Context, opts FinalizeOptions) (Finalization, error) {
 	state, err := c.Levels(ctx)
@@ -53,14 +56,16 @@ func (c *Client) Finalize(ctx context.Context, opts FinalizeOptions) (Finalizati
 	}
 	target := cmp.Or(opts.Level, max(state.Supported, newest))
 	done := Finalization{Previous: *state.Level, Level: max(target, *state.Level), DryRun: opts.DryRun}
-	if state.Allows(target) {
+	// An earlier call may have failed while it waited for another broker.
+	done.Switch = state.Unfinalized || (state.Allows(newest) && errors.Is(c.checkSwitched(ctx), errUnfinalized))
+	if state.Allows(target) && !done.Switch {
 		return done, nil
 	}
 	const upgrade = 1
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	req.TimeoutMillis, req.ValidateOnly = int32(min(c.timeout, time.Hour).Milliseconds()), opts.DryRun
 	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
-		{Feature: clusterlevel.Feature, MaxVersionLevel: target, UpgradeType: upgrade},
+		{Feature: clusterlevel.Feature, MaxVersionLevel: done.Level, UpgradeType: upgrade},
 	}
 	resp, err := req.RequestWith(ctx, c.seed)
 	if err != nil {
@@ -72,7 +77,35 @@ func (c *Client) Finalize(ctx context.Context, opts FinalizeOptions) (Finalizati
 	if opts.DryRun {
 		return done, nil
 	}
+	if done.Switch {
+		err = retryPolicy().Retry(ctx, func() error { return c.checkSwitched(ctx) })
+		if err != nil {
+			return done, err
+		}
+	}
 	return done, c.awaitLevel(ctx, target)
+}
+
+var errUnfinalized = errors.New("its replicas do not have their final durability yet")
+
+// checkSwitched returns an error unless each broker in service reports that it has completed the switch.
+func (c *Client) checkSwitched(ctx context.Context) error {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{}
+	resp, err := req.RequestWith(ctx, c.seed)
+	if err != nil {
+		return waits.For(waits.Metadata, err)
+	}
+	for _, b := range resp.Brokers {
+		state, err := clusterlevel.Read(ctx, c.broker(b.NodeID))
+		if state.Unfinalized || (err == nil && state.Level == nil) {
+			err = errUnfinalized
+		}
+		if err != nil {
+			return waits.For(waits.Metadata, fmt.Errorf("broker %d: %w", b.NodeID, err))
+		}
+	}
+	return nil
 }
 
 // awaitLevel waits until the broker reports a level, so that the caller's next request sees it.

@@ -24,6 +24,14 @@ func mixedChecks() []check {
 			remedy: "Replace the remaining nodes, or go back to Kafka.",
 			run:    mixedStage,
 		},
+		{
+			id: "switch-unfinalized", severity: Risk, page: "nodes",
+			manual: "replace-kafka-brokers.md#replace-the-controllers",
+			when: "Moldau's controllers have replaced Kafka's, but Kafka's durability and session timeout " +
+				"still apply.",
+			remedy: "Next, run 'moldau cluster finalize'.",
+			run:    unfinalizedSwitch,
+		},
 	}
 }
 
@@ -67,7 +75,20 @@ func mixedStage(e *evaluation) {
 		const next = "Next, stop broker %d, convert it with 'moldau import --mixed', and start it with 'moldau start'."
 		f.Remedy = fmt.Sprintf(next, m.KafkaBrokers[0])
 	default:
-		f.Remedy = "Next, stop the brokers and then the controllers, run 'moldau import' on each node, and " +
-			"start all nodes."
+		f.Remedy = "Next, stop all controllers, run 'moldau import' on each, and start them with 'moldau start'. " +
+			"The brokers keep running."
+	}
+}
+
+func unfinalizedSwitch(e *evaluation) {
+	brokers := 0
+	for _, b := range e.Brokers {
+		if b.Host.Unfinalized {
+			brokers++
+		}
+	}
+	if brokers > 0 {
+		const stage = "Moldau's controllers have replaced Kafka's. Kafka's durability applies on %d of %d brokers."
+		e.add("", e.command("cluster finalize"), stage, brokers, len(e.Brokers))
 	}
 }

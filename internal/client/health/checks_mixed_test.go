@@ -17,7 +17,7 @@ func TestMixedClusterHasStageAndNextStep(t *testing.T) {
 		{healthapi.Mixed{Brokers: 2, KafkaBrokers: []int32{2}}, []int32{1, 2}, "mixed-cluster", "stop broker 2"},
 		{healthapi.Mixed{Brokers: 2, KafkaBrokers: []int32{2}}, []int32{1}, "mixed-cluster",
 			"wait until all replicas are in sync"},
-		{healthapi.Mixed{Brokers: 2}, []int32{1, 2}, "mixed-cluster", "then the controllers"},
+		{healthapi.Mixed{Brokers: 2}, []int32{1, 2}, "mixed-cluster", "stop all controllers"},
 		{healthapi.Mixed{Brokers: 2, Held: []string{"t"}}, []int32{1}, "leadership-held", "Start all brokers"},
 	} {
 		f := withReport(healthapi.Node{})
@@ -29,5 +29,14 @@ func TestMixedClusterHasStageAndNextStep(t *testing.T) {
 		}) {
 			t.Errorf("%+v with the ISR %v: %+v", c.mixed, c.isr, findings)
 		}
+	}
+}
+
+func TestUnfinalizedSwitchHasNextStep(t *testing.T) {
+	f := withReport(healthapi.Node{})
+	f.Brokers[0].Host.Unfinalized = true
+	findings := Evaluate(f, true).Findings
+	if !slices.ContainsFunc(findings, func(f Finding) bool { return strings.Contains(f.Remedy, "cluster finalize") }) {
+		t.Errorf("%+v", findings)
 	}
 }

@@ -47,6 +47,8 @@ type State struct {
 	Supported int16
 	// MetadataVersion is Kafka's finalized metadata.version, or nil.
 	MetadataVersion *int16
+	// Unfinalized is set if the broker has not completed a switch from Kafka's controllers.
+	Unfinalized bool
 }
 
 // Allows reports whether a client may store what the given level introduces. A cluster without
@@ -75,6 +77,7 @@ func Read(ctx context.Context, broker kmsg.Requestor) (State, error) {
 		if f.Name == Feature {
 			s.Supported = f.MaxVersion
 		}
+		s.Unfinalized = s.Unfinalized || f.Name == extension.FeatureUnfinalized
 	}
 	resp.UnknownTags.Each(func(key uint32, value []byte) {
 		if key == extension.TagLevel && len(value) == 2 {

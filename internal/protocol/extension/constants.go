@@ -131,6 +131,7 @@ const (
 const (
 	EntryBackupPrefix     = "backup/"
 	EntryImportOrigin     = "import/origin"
+	EntryImportSwitch     = "import/switch"
 	EntryKeyVersions      = "keys/versions"
 	EntryKeysMixed        = "keys/mixed"
 	EntryKeyRingPrefix    = "keys/ring/"
@@ -146,6 +147,7 @@ const (
 // Reserved values.
 const (
 	FeatureLevel        = "moldau.level"
+	FeatureUnfinalized  = "moldau.unfinalized"
 	FrameVersionLevel   = 100
 	SnapshotHeaderLevel = 1
 	OffsetTopicIDBytes  = 16

@@ -33,6 +33,8 @@ type Host struct {
 	Stalls []Stall `json:"stalls,omitempty"`
 	// Mixed is nil unless Kafka's controllers manage the broker.
 	Mixed *Mixed `json:"mixed,omitempty"`
+	// Unfinalized is set from the switch to Moldau's controllers until the replicas have their final durability.
+	Unfinalized bool `json:"unfinalized,omitempty"`
 }
 
 // Mixed is the report of a broker in an Apache Kafka cluster.

@@ -245,6 +245,10 @@ func (p *partition) run() {
 // that share.auto.offset.reset selects. That offset is stored before any fetch completes, because
 // the next leader could otherwise select a later one.
 func (p *partition) load() bool {
+	bound, ok := p.rewindKafkaState()
+	if !ok {
+		return false
+	}
 	r := p.perform(kmsg.ReadShareGroupState, state.Snapshot{})
 	set := p.s.settingsOf(p.key.Group)
 	p.stateEpoch = r.StateEpoch
@@ -267,7 +271,7 @@ func (p *partition) load() bool {
 		p.fail(r)
 		return false
 	}
-	snapshot, ok := p.rewind(r.Snapshot)
+	snapshot, ok := p.rewind(bound.complete(r.Snapshot))
 	if !ok {
 		return false
 	}
@@ -332,7 +336,12 @@ func (p *partition) store() bool {
 
 // perform repeats an operation while the coordinator is unavailable and the partition is needed.
 func (p *partition) perform(verb kmsg.Key, s state.Snapshot) state.Result {
-	s.StateEpoch, s.LeaderEpoch = p.stateEpoch, p.leaderEpoch
+	return p.performAs(p.leaderEpoch, verb, s)
+}
+
+// performAs is like perform with another leader epoch.
+func (p *partition) performAs(leaderEpoch int32, verb kmsg.Key, s state.Snapshot) state.Result {
+	s.StateEpoch, s.LeaderEpoch = p.stateEpoch, leaderEpoch
 	s.Epochs = state.EpochsBefore(p.epochs, s.End())
 	began, reported := p.s.cfg.Clock.Mono(), false
 	delays := retry.Between(retryMin, retryMax)

@@ -3,8 +3,6 @@ package leader
 import (
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/moldau/moldau/broker/coordinator/share/state"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/partition/replica"
@@ -28,7 +26,7 @@ func (p *partition) rewind(s state.Snapshot) (state.Snapshot, bool) {
 	}
 	mark.Hit("share.state-rewound")
 	kept := s.Rewound(end)
-	if r := p.perform(kmsg.WriteShareGroupState, kept); r.Code != kafka.ErrNone {
+	if r := p.replace(kept); r.Code != kafka.ErrNone {
 		p.fail(r)
 		return s, false
 	}

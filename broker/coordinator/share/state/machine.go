@@ -19,6 +19,10 @@ const CensusPartitions = "share-partitions"
 
 // Machine is the share coordinator of one partition. It implements coord.Machine.
 type Machine struct {
+	// Mixed is set if Kafka's coordinator may take over. As there, a reset then clears the leader epoch, which
+	// would otherwise be taken for that of the newest record in the state.
+	Mixed bool
+
 	states   map[Key]*stored
 	maxBytes int
 	// sweep is true if the state of deleted topics may have to be removed.
@@ -68,6 +72,9 @@ func (m *Machine) Handle(t coord.Times, topics coord.Cluster, req coord.Request)
 	switch op.Verb {
 	case kmsg.InitializeShareGroupState:
 		next, reply.Result = initialize(old, op)
+		if m.Mixed && next != nil && old != nil && next.StateEpoch != old.StateEpoch {
+			next.LeaderEpoch = 0
+		}
 	case kmsg.ReadShareGroupState:
 		next, reply.Result = read(old, op)
 	case kmsg.WriteShareGroupState:
@@ -171,7 +178,7 @@ func write(old *stored, op *Op) (*stored, Result) {
 // baseOf returns the state that a write advances. A leader can replace the state only until it has
 // changed it, so that a delayed repetition does not undo its later writes.
 func (s Snapshot) baseOf(write *Op) Snapshot {
-	if write.Replaces && 0 < s.EpochsBelow && s.EpochsBelow <= write.LeaderEpoch {
+	if write.Replaces && s.EpochsBelow <= write.LeaderEpoch {
 		s.Start, s.Batches = None, nil
 	}
 	return s

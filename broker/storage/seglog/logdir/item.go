@@ -128,7 +128,7 @@ func (it *item) release() {
 // force requests a sync of everything written so far (OpSync).
 func (it *item) force(t *laneState) {
 	it.upTo = t.end
-	if it.p.options.Load().Durability == kafka.DurabilityOS || len(t.unsynced) > 0 {
+	if it.p.options.Load().Durability == kafka.DurabilityOS || t.hasUnsynced() {
 		for _, s := range slices.Concat(t.syncing, t.unsynced) {
 			it.segments = addSegment(it.segments, s)
 		}

@@ -312,7 +312,11 @@ func (l *lane) written(p *Partition, s *segment, ops []seglog.Op, bytes int64) {
 	flush, err := p.account(s, ops)
 	l.accounted(p, s, len(ops), bytes, flush, err)
 	if p.options.Load().Durability == kafka.DurabilitySync {
-		l.item(p).add(s, ops, p.lane.end)
+		it := l.item(p)
+		it.add(s, ops, p.lane.end)
+		if p.lane.hasUnsynced() { // the durability has changed, and the item reports the earlier bytes as durable too
+			it.force(&p.lane)
+		}
 		return
 	}
 	p.lane.unsynced = addSegment(p.lane.unsynced, s)

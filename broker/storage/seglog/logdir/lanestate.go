@@ -121,3 +121,6 @@ func (t *laneState) expire(wall, end, hw int64) bool {
 	t.producers.HighWatermark(hw)
 	return t.producers.Expire(wall, end) > 0
 }
+
+// hasUnsynced reports whether the log may have bytes that were written with durability `os` and are not synced.
+func (t *laneState) hasUnsynced() bool { return len(t.unsynced)+len(t.syncing) > 0 }

@@ -74,6 +74,9 @@ func (l *lane) plain(p *Partition) bool {
 	if t.rejecting || t.lost || t.item != nil || p.deleted.Load() || p.options.Load().Durability != kafka.DurabilitySync {
 		return false
 	}
+	if t.hasUnsynced() {
+		return false
+	}
 	base, position, next := t.active().Base, t.active().Size, t.end
 	for i := range t.queue {
 		ap := &t.queue[i].Append

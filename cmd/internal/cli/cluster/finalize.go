@@ -16,7 +16,10 @@ func finalizeCommand(a *clikit.App) *cobra.Command {
 		Use: "finalize", Short: "Complete an upgrade, which enables its features and prevents a rollback", Args: cobra.NoArgs,
 		Long: `Raise the cluster level. Every broker and controller must support the level, including
 stopped nodes. Upgrade the services first, because the command does not check them.
-The level cannot be lowered, and older releases cannot run in the cluster afterwards.`,
+The level cannot be lowered, and older releases cannot run in the cluster afterwards.
+
+After Moldau's controllers have replaced Kafka's under running brokers, the command also
+gives the topics the controllers' moldau.durability, and waits until the brokers have synced.`,
 		Example: "  moldau cluster finalize --dry-run\n  moldau cluster finalize",
 	}
 	c.Flags().Int16Var(&opts.Level, "level", 0, "level to finalize instead of the newest")
@@ -31,6 +34,10 @@ The level cannot be lowered, and older releases cannot run in the cluster afterw
 				"run 'moldau broker decommission ID' and, for a controller, 'moldau cluster quorum unregister ID'")
 			return a.Print(done, err, func() error {
 				switch {
+				case done.Switch && done.DryRun:
+					a.Printlnf("the switch from Kafka's controllers can be finalized")
+				case done.Switch:
+					a.Printlnf("finalized the switch from Kafka's controllers")
 				case done.Level == done.Previous:
 					a.Printlnf("the cluster is already at level %d", done.Level)
 				case done.DryRun:

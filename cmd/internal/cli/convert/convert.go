@@ -55,7 +55,8 @@ same properties. The command changes nothing if it finds something that it canno
 If it is interrupted, run it again.
 
 With --mixed (preview), the command converts one broker of a running Kafka 4.3 or 4.4
-cluster. Only that broker must be stopped.`,
+cluster. Only that broker must be stopped. When all brokers run Moldau, stop and import
+only the controllers, without --mixed. Then run 'moldau cluster finalize'.`,
 		Example: `  moldau import --config server.properties --check
   moldau import --config server.properties
   moldau import --config server.properties --mixed`,
@@ -71,10 +72,6 @@ cluster. Only that broker must be stopped.`,
 			switch {
 			case r.Unchanged:
 				return "already belongs to Moldau"
-			case r.ModeOnly && o.check:
-				return "can be imported: its records need no conversion"
-			case r.ModeOnly:
-				return "is imported: its records need no conversion"
 			case o.check:
 				return "can be imported: " + size
 			}

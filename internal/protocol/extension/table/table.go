@@ -784,6 +784,13 @@ func Rows() []Row {
 			Permission: metadataLog,
 		},
 		{
+			Name: "EntryImportSwitch", Kind: Entry, Text: "import/switch", Since: "0.6.0",
+			Messages:   []string{"TagEntries"},
+			Purpose:    "records that Moldau's controllers have replaced Kafka's under Moldau brokers.",
+			Encoding:   "int8: 1 before the finalization, 2 after it. int64: the offset of the imported snapshot.",
+			Permission: metadataLog,
+		},
+		{
 			Name: "EntryKeyVersions", Kind: Entry, Text: "keys/versions", Since: "0.3.0",
 			Messages:   []string{"TagEntries"},
 			Purpose:    "holds the versions of the current and the pending key ring.",
@@ -861,6 +868,13 @@ func Rows() []Row {
 			Purpose:    "is the feature whose version is the cluster level.",
 			Encoding:   "As Kafka's features.",
 			Permission: "UpdateFeatures requires ALTER on CLUSTER.",
+		},
+		{
+			Name: "FeatureUnfinalized", Kind: Reserved, Text: "moldau.unfinalized", Since: "0.6.0",
+			Messages:   []string{"Feature name in an ApiVersionsResponse with TagLevel"},
+			Purpose:    "is listed by a broker that has not completed the switch from Kafka's controllers.",
+			Encoding:   "As Kafka's features.",
+			Permission: "none",
 		},
 		{
 			Name: "FrameVersionLevel", Kind: Reserved, Number: 100, Since: "0.2.0",
