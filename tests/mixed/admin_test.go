@@ -25,23 +25,23 @@ func (c *cluster) newClient(opts ...kgo.Opt) *kgo.Client { return c.newClientOf(
 
 func (c *cluster) newClientOf(user string, opts ...kgo.Opt) *kgo.Client {
 	base := []kgo.Opt{
-		kgo.SeedBrokers(c.addresses()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableClientMetrics(),
+		kgo.SeedBrokers(c.Addresses()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableClientMetrics(),
 		kgo.MetadataMinAge(100 * time.Millisecond), kgo.FetchMaxWait(200 * time.Millisecond), kgo.AlwaysRetryEOF(),
 	}
-	return must(kgo.NewClient(slices.Concat(base, c.as(user), opts)...))
+	return must(kgo.NewClient(slices.Concat(base, c.As(user), opts)...))
 }
 
 func (c *cluster) context() context.Context {
-	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
-	c.t.Cleanup(cancel)
+	ctx, cancel := context.WithTimeout(c.T.Context(), waitTimeout)
+	c.T.Cleanup(cancel)
 	return ctx
 }
 
 // administer is like await, and gives each attempt a new client.
 func (c *cluster) administer(what string, attempt func(context.Context, *kadm.Client) error) {
-	c.t.Helper()
-	c.await(what, func() error {
-		ctx, cancel := context.WithTimeout(c.t.Context(), attemptTimeout)
+	c.T.Helper()
+	c.Await(what, func() error {
+		ctx, cancel := context.WithTimeout(c.T.Context(), attemptTimeout)
 		defer cancel()
 		admin := kadm.NewClient(c.newClient())
 		defer admin.Close()
@@ -51,7 +51,7 @@ func (c *cluster) administer(what string, attempt func(context.Context, *kadm.Cl
 
 // awaitBrokers waits until exactly the given brokers are in service.
 func (c *cluster) awaitBrokers(ids ...int32) {
-	c.t.Helper()
+	c.T.Helper()
 	c.administer(fmt.Sprint("brokers ", ids), func(ctx context.Context, admin *kadm.Client) error {
 		m, err := admin.BrokerMetadata(ctx)
 		return errors.Join(err, wait.Expect(slices.Equal(m.Brokers.NodeIDs(), ids), "they are %v", m.Brokers.NodeIDs()))
@@ -60,7 +60,7 @@ func (c *cluster) awaitBrokers(ids ...int32) {
 
 // create creates a topic with one partition on the given brokers.
 func (c *cluster) create(topic string, replicas []int32, configs ...string) {
-	c.t.Helper()
+	c.T.Helper()
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = topic, -1, -1
 	t.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}
@@ -72,13 +72,13 @@ func (c *cluster) create(topic string, replicas []int32, configs ...string) {
 	req.Topics = append(req.Topics, t)
 	client := c.newClient()
 	defer client.Close()
-	check(c.t, kerr.ErrorForCode(must(req.RequestWith(c.context(), client)).Topics[0].ErrorCode))
+	check(c.T, kerr.ErrorForCode(must(req.RequestWith(c.context(), client)).Topics[0].ErrorCode))
 	c.awaitPartition(topic, replicas[0], replicas...)
 }
 
 // awaitPartition waits for a leader and an ISR of a topic's first partition.
 func (c *cluster) awaitPartition(topic string, leader int32, isr ...int32) {
-	c.t.Helper()
+	c.T.Helper()
 	c.administer(fmt.Sprint(topic, " has leader ", leader, " and ISR ", isr),
 		func(ctx context.Context, admin *kadm.Client) error {
 			topics, err := admin.ListTopics(ctx, topic)
@@ -92,13 +92,13 @@ func (c *cluster) awaitPartition(topic string, leader int32, isr ...int32) {
 // place waits until all partitions, including those of the coordinators, have the given replicas in sync, and the first
 // of them leads. It uses the requests of kafka-reassign-partitions.sh and kafka-leader-election.sh.
 func (c *cluster) place(replicas ...int32) {
-	c.t.Helper()
+	c.T.Helper()
 	c.placeEach(func(string) []int32 { return replicas })
 }
 
 // placeEach is like place with different replicas for each topic.
 func (c *cluster) placeEach(replicasOf func(topic string) []int32) {
-	c.t.Helper()
+	c.T.Helper()
 	c.administer("the placement of all partitions", func(ctx context.Context, admin *kadm.Client) error {
 		topics, err := admin.ListTopicsWithInternal(ctx)
 		if err != nil {
@@ -130,13 +130,13 @@ func (c *cluster) placeEach(replicasOf func(topic string) []int32) {
 
 // produce writes records to the first partition of a topic, each in its own batch. A line has the form key=value.
 func (c *cluster) produce(topic string, lines ...string) {
-	c.t.Helper()
+	c.T.Helper()
 	// The cleaners would keep the last batch of an idempotent producer.
 	client := c.newClient(kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1), kgo.DisableIdempotentWrite())
 	defer client.Close()
 	for _, line := range lines {
 		key, value, _ := strings.Cut(line, "=")
-		check(c.t, client.ProduceSync(c.context(),
+		check(c.T, client.ProduceSync(c.context(),
 			&kgo.Record{Topic: topic, Key: []byte(key), Value: []byte(value)}).FirstErr())
 	}
 }
@@ -167,7 +167,7 @@ func (c *cluster) read(ctx context.Context, topic string) (lines []string, err e
 
 // expect waits until a topic has exactly the given records.
 func (c *cluster) expect(topic string, want ...string) {
-	c.t.Helper()
+	c.T.Helper()
 	c.administer("the records of "+topic, func(ctx context.Context, _ *kadm.Client) error {
 		got, err := c.read(ctx, topic)
 		return errors.Join(err, wait.Expect(slices.Equal(got, want), "got %q, want %q", got, want))
@@ -176,30 +176,30 @@ func (c *cluster) expect(topic string, want ...string) {
 
 // load starts a ledger.
 func (c *cluster) load(activities ...ledger.Activity) *ledger.Ledger {
-	l := ledger.Start(c.t, ledger.Options{Brokers: c.addresses(), Slowdown: 10, Follow: true, Security: c.as("admin")})
+	l := ledger.Start(c.T, ledger.Options{Brokers: c.Addresses(), Slowdown: 10, Follow: true, Security: c.As("admin")})
 	l.Run(activities...)
-	check(c.t, l.AwaitProgress())
+	check(c.T, l.AwaitProgress())
 	return l
 }
 
 // verify waits until the load continues, and checks everything that the cluster has acknowledged.
 func (c *cluster) verify(l *ledger.Ledger) {
-	c.t.Helper()
-	check(c.t, l.AwaitProgress())
-	check(c.t, l.Check())
+	c.T.Helper()
+	check(c.T, l.AwaitProgress())
+	check(c.T, l.Check())
 	totals := l.Totals()
-	c.t.Log(time.Now().Format(time.TimeOnly), "ledger:", totals.Acknowledged, slices.Sorted(maps.Keys(totals.Errors)))
+	c.T.Log(time.Now().Format(time.TimeOnly), "ledger:", totals.Acknowledged, slices.Sorted(maps.Keys(totals.Errors)))
 }
 
 // produceBatch writes one batch with the given keys to the first partition of a topic.
 func (c *cluster) produceBatch(topic string, keys ...string) {
-	c.t.Helper()
+	c.T.Helper()
 	client := c.newClient(kgo.ManualFlushing(), kgo.UnknownTopicRetries(-1))
 	defer client.Close()
 	var results kgo.FirstErrPromise
 	for _, key := range keys {
 		client.Produce(c.context(), &kgo.Record{Topic: topic, Key: []byte(key)}, results.Promise())
 	}
-	check(c.t, client.Flush(c.context()))
-	check(c.t, results.Err())
+	check(c.T, client.Flush(c.context()))
+	check(c.T, results.Err())
 }

@@ -21,9 +21,9 @@ import (
 // a group of each type has a member and a transaction is open. Moldau creates the internal topics.
 func TestCoordinatorsChangeProduct(t *testing.T) {
 	eachVersion(t, func(t *testing.T, kafka kafkajvm.Jars) {
-		c := newCluster(t, layout{kafka: kafka, roles: []string{controller, broker, broker}})
-		c.startKafka(1, 2)
-		c.join(3)
+		c := newCluster(t, layout{Kafka: kafka, Roles: []string{controller, broker, broker}})
+		c.StartKafka(1, 2)
+		c.Join(3)
 		c.awaitBrokers(2, 3)
 		c.createInternalTopics(3)
 		c.create("input", []int32{2, 3})
@@ -76,7 +76,7 @@ func (c *cluster) createInternalTopics(id int32) {
 	client := c.newClient()
 	defer client.Close()
 	for keyType, key := range []string{"group", "transaction", "group:" + clusterID + ":0"} {
-		c.await("a coordinator for "+key, func() error {
+		c.Await("a coordinator for "+key, func() error {
 			req := &kmsg.FindCoordinatorRequest{CoordinatorType: int8(keyType), CoordinatorKeys: []string{key}}
 			resp, err := req.RequestWith(c.context(), client.Broker(int(id)))
 			if err != nil {
@@ -105,32 +105,32 @@ func (c *cluster) setGroupConfig(group, name, value string) {
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
 	}}
-	check(c.t, kerr.ErrorForCode(must(req.RequestWith(c.context(), client)).Resources[0].ErrorCode))
+	check(c.T, kerr.ErrorForCode(must(req.RequestWith(c.context(), client)).Resources[0].ErrorCode))
 }
 
 // consumeOnce returns the keys of the next records of a member, and commits or acknowledges them.
 func (c *cluster) consumeOnce(group string, member *kgo.Client) (keys []string) {
-	c.t.Helper()
+	c.T.Helper()
 	ctx := c.context()
 	for len(keys) == 0 {
 		fetches := member.PollFetches(ctx)
-		check(c.t, ctx.Err())
+		check(c.T, ctx.Err())
 		for r := range fetches.RecordsAll() {
 			keys = append(keys, string(r.Key))
 			r.Ack(kgo.AckAccept)
 		}
 	}
 	if group == "share" {
-		check(c.t, member.FlushAcks(ctx))
+		check(c.T, member.FlushAcks(ctx))
 	} else {
-		c.await("the commit of "+group, func() error { return member.CommitUncommittedOffsets(ctx) })
+		c.Await("the commit of "+group, func() error { return member.CommitUncommittedOffsets(ctx) })
 	}
 	return keys
 }
 
 // expectGroups waits until each group has its type and is stable, and the consumers have committed an offset.
 func (c *cluster) expectGroups(offset int64) {
-	c.t.Helper()
+	c.T.Helper()
 	c.administer("the state of the groups", func(ctx context.Context, admin *kadm.Client) (err error) {
 		for _, group := range []string{"classic", "consumer", "share", "streams"} {
 			listed, listErr := admin.ListGroupsByType(ctx, []string{group}, "Stable")
@@ -156,7 +156,7 @@ type streamsThread struct {
 // awaitTask sends heartbeats until the coordinator accepts one of a member that owns the
 // task. The member must not be fenced.
 func (s *streamsThread) awaitTask() {
-	s.t.Helper()
+	s.T.Helper()
 	client := s.newClient()
 	defer client.Close()
 	s.administer("the task of the streams group", func(ctx context.Context, admin *kadm.Client) error {

@@ -10,9 +10,9 @@ import (
 
 // TestJoin adds a broker to a secured Kafka node, and moves all partitions and coordinators to it and away again.
 func TestJoin(t *testing.T) {
-	c := newCluster(t, layout{kafka: kafkajvm.LightServer(t), roles: []string{combined, broker}, secured: true})
-	c.startKafka(1)
-	c.join(2)
+	c := newCluster(t, layout{Kafka: kafkajvm.LightServer(t), Roles: []string{combined, broker}, Secured: true})
+	c.StartKafka(1)
+	c.Join(2)
 	c.awaitBrokers(1, 2)
 	l := c.load(ledger.SmallRecords, ledger.Transactions, ledger.Offsets)
 	for _, replicas := range [][]int32{{2, 1}, {1, 2}} {
@@ -20,7 +20,7 @@ func TestJoin(t *testing.T) {
 		c.verify(l)
 	}
 	l.Close()
-	c.stop(syscall.SIGTERM, c.node(2))
-	c.fails(2, "belongs to a broker in an Apache Kafka cluster", "start", "--http", "", "--set",
+	c.Stop(syscall.SIGTERM, c.Node(2))
+	c.Fails(2, "belongs to a broker in an Apache Kafka cluster", "start", "--http", "", "--set",
 		"moldau.mixed.cluster.enable=false")
 }

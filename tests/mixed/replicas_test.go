@@ -32,7 +32,7 @@ type storedBatch struct {
 // stored reads the batches of a replica from its files, without code of either product.
 func (c *cluster) stored(id int32, partition string) (batches []storedBatch, err error) {
 	const headerBytes, prefixBytes = 61, 12
-	for _, path := range must(filepath.Glob(filepath.Join(c.dir, c.node(id).data(), partition, "*.log"))) {
+	for _, path := range must(filepath.Glob(filepath.Join(c.Dir, c.Node(id).Data(), partition, "*.log"))) {
 		rest, err := os.ReadFile(path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
@@ -55,23 +55,23 @@ func (c *cluster) stored(id int32, partition string) (batches []storedBatch, err
 // compareReplicas pauses the load, and waits until all replicas of the topics without compaction have the same batches.
 // The replicas can differ in the deleted segments that they still have.
 func (c *cluster) compareReplicas(l *ledger.Ledger) {
-	c.t.Helper()
+	c.T.Helper()
 	l.Run()
 	defer l.Run(ledger.All()...)
-	brokers := slices.DeleteFunc(slices.Clone(c.members), func(m *member) bool { return m.address == "" })
-	c.await("equal replicas", func() error {
+	brokers := slices.DeleteFunc(slices.Clone(c.Members), func(m *member) bool { return m.Address == "" })
+	c.Await("equal replicas", func() error {
 		total := 0
-		for _, dir := range must(filepath.Glob(filepath.Join(c.dir, brokers[0].data(), "ledger-*-[0-9]*"))) {
+		for _, dir := range must(filepath.Glob(filepath.Join(c.Dir, brokers[0].Data(), "ledger-*-[0-9]*"))) {
 			partition := filepath.Base(dir)
 			if strings.Contains(partition, "compaction") || strings.Contains(partition, "temporary") {
 				continue
 			}
-			first, firstErr := c.stored(brokers[0].id, partition)
+			first, firstErr := c.stored(brokers[0].ID, partition)
 			for _, m := range brokers[1:] {
-				other, err := c.stored(m.id, partition)
+				other, err := c.stored(m.ID, partition)
 				n := min(len(first), len(other))
 				if !slices.Equal(first[len(first)-n:], other[len(other)-n:]) {
-					err = fmt.Errorf("%s differs on the brokers %d and %d", partition, brokers[0].id, m.id)
+					err = fmt.Errorf("%s differs on the brokers %d and %d", partition, brokers[0].ID, m.ID)
 				}
 				if err := errors.Join(firstErr, err); err != nil {
 					return err
@@ -87,17 +87,17 @@ func (c *cluster) compareReplicas(l *ledger.Ledger) {
 // stopped follower of the other product. The follower must catch up, and serve the same records.
 func TestCompactionWhileFollowerIsOffline(t *testing.T) {
 	eachVersion(t, func(t *testing.T, kafka kafkajvm.Jars) {
-		c := newCluster(t, layout{kafka: kafka, roles: []string{controller, broker, broker}, dynamic: true})
-		c.startKafka(1, 2)
-		c.join(3)
+		c := newCluster(t, layout{Kafka: kafka, Roles: []string{controller, broker, broker}, Dynamic: true})
+		c.StartKafka(1, 2)
+		c.Join(3)
 		c.awaitBrokers(2, 3)
 		for _, direction := range []struct {
 			topic            string
 			leader, follower int32
 			restart          func()
 		}{
-			{"led-by-kafka", 2, 3, func() { c.startMoldau(3) }},
-			{"led-by-moldau", 3, 2, func() { c.startKafka(2) }},
+			{"led-by-kafka", 2, 3, func() { c.StartMoldau(3) }},
+			{"led-by-moldau", 3, 2, func() { c.StartKafka(2) }},
 		} {
 			topic, leader, follower := direction.topic, direction.leader, direction.follower
 			c.create(topic, []int32{leader, follower}, "cleanup.policy=compact", "segment.ms=100",
@@ -106,9 +106,9 @@ func TestCompactionWhileFollowerIsOffline(t *testing.T) {
 			c.transact(topic, "committed", kgo.TryCommit)
 			c.produce(topic, "kept=1", "a=1", "a=2")
 			const followerEnd = 7
-			c.stop(syscall.SIGTERM, c.node(follower))
+			c.Stop(syscall.SIGTERM, c.Node(follower))
 			c.produce(topic, "a=3", "a=4", "b=1", "a=5", "b=2")
-			c.await("compaction past the follower's end", func() error {
+			c.Await("compaction past the follower's end", func() error {
 				c.produce(topic, "last=1")
 				batches, err := c.stored(leader, topic+"-0")
 				return errors.Join(err, wait.Expect(!slices.ContainsFunc(batches, func(b storedBatch) bool {
@@ -117,9 +117,14 @@ func TestCompactionWhileFollowerIsOffline(t *testing.T) {
 			})
 			direction.restart()
 			c.awaitPartition(topic, leader, leader, follower)
+			isEmpty := func(b storedBatch) bool { return b.records == 0 && b.first >= followerEnd }
+			batches := must(c.stored(2, topic+"-0"))
+			if follower == 2 && slices.ContainsFunc(batches, isEmpty) {
+				t.Errorf("Kafka has copied an empty batch, on which clients can stall: %v", batches)
+			}
 			for _, replicas := range [][]int32{{leader, follower}, {follower, leader}} {
 				c.place(replicas...)
-				c.await("the newest records", func() error {
+				c.Await("the newest records", func() error {
 					lines, err := c.read(c.context(), topic)
 					newest := map[string]string{}
 					for _, line := range lines {
@@ -136,10 +141,10 @@ func TestCompactionWhileFollowerIsOffline(t *testing.T) {
 
 // transact writes one record with a key in a transaction.
 func (c *cluster) transact(topic, key string, outcome kgo.TransactionEndTry) {
-	c.t.Helper()
+	c.T.Helper()
 	client := c.newClient(kgo.TransactionalID("writer"), kgo.RetryTimeout(time.Minute))
 	defer client.Close()
-	check(c.t, client.BeginTransaction())
-	check(c.t, client.ProduceSync(c.context(), &kgo.Record{Topic: topic, Key: []byte(key)}).FirstErr())
-	check(c.t, client.EndTransaction(c.context(), outcome))
+	check(c.T, client.BeginTransaction())
+	check(c.T, client.ProduceSync(c.context(), &kgo.Record{Topic: topic, Key: []byte(key)}).FirstErr())
+	check(c.T, client.EndTransaction(c.context(), outcome))
 }

@@ -102,9 +102,9 @@ func denials(v reflect.Value) (names []string) {
 
 // TestACLsAgree grants a user one operation at a time on all resources, and sends the same requests to both products.
 func TestACLsAgree(t *testing.T) {
-	c := newCluster(t, layout{kafka: kafkajvm.Server(t), roles: []string{combined, broker}, secured: true})
-	c.startKafka(1)
-	c.join(2)
+	c := newCluster(t, layout{Kafka: kafkajvm.Server(t), Roles: []string{combined, broker}, Secured: true})
+	c.StartKafka(1)
+	c.Join(2)
 	c.awaitBrokers(1, 2)
 	c.create("guarded", []int32{1, 2})
 	admin := kadm.NewClient(c.newClient())
@@ -149,7 +149,7 @@ func (c *cluster) grantOnly(op kadm.ACLOperation) {
 		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
 	}}}
-	check(c.t, kerr.ErrorForCode(must(remove.RequestWith(c.context(), client.Broker(2))).Results[0].ErrorCode))
+	check(c.T, kerr.ErrorForCode(must(remove.RequestWith(c.context(), client.Broker(2))).Results[0].ErrorCode))
 	create := kmsg.NewPtrCreateACLsRequest()
 	for _, resource := range []kmsg.ACLResourceType{kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup,
 		kmsg.ACLResourceTypeTransactionalId, kmsg.ACLResourceTypeCluster} {
@@ -163,7 +163,7 @@ func (c *cluster) grantOnly(op kadm.ACLOperation) {
 		create.Creations = append(create.Creations, acl)
 	}
 	for _, result := range must(create.RequestWith(c.context(), client.Broker(2))).Results {
-		check(c.t, kerr.ErrorForCode(result.ErrorCode))
+		check(c.T, kerr.ErrorForCode(result.ErrorCode))
 	}
 	c.administer(fmt.Sprint("ACLs for ", op), func(ctx context.Context, _ *kadm.Client) error {
 		describe := &kmsg.DescribeACLsRequest{

@@ -19,18 +19,18 @@ import (
 
 // failsToJoin expects a new broker to exit with a message.
 func (c *cluster) failsToJoin(id int32, want string, properties ...string) {
-	c.t.Helper()
+	c.T.Helper()
 	flags := node.SetFlags(append(properties, "moldau.mixed.cluster.enable=true")...)
-	c.fails(id, want, append([]string{"start", "--http", ""}, flags...)...)
+	c.Fails(id, want, append([]string{"start", "--http", ""}, flags...)...)
 }
 
 // TestUnsupportedClusters joins a cluster whose features are too old, and then upgrades them.
 func TestUnsupportedClusters(t *testing.T) {
-	c := newCluster(t, layout{kafka: kafkajvm.Server(t), roles: []string{combined, broker}, properties: []string{
+	c := newCluster(t, layout{Kafka: kafkajvm.Server(t), Roles: []string{combined, broker}, Properties: []string{
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
 	}})
-	c.format(c.node(1), "--release-version", "4.0")
-	c.startKafka(1)
+	c.Format(c.Node(1), "--release-version", "4.0")
+	c.StartKafka(1)
 	c.awaitBrokers(1)
 	c.failsToJoin(2, "eligible.leader.replicas.version is 0: run 'kafka-features.sh upgrade")
 	c.failsToJoin(2, "which is older than Kafka 4.3")
@@ -38,13 +38,13 @@ func TestUnsupportedClusters(t *testing.T) {
 	check(t, c.updateFeature("eligible.leader.replicas.version", 1))
 	c.failsToJoin(2, "this broker would not enforce them", "authorizer.class.name=", "super.users=")
 	c.failsToJoin(2, "node 1 is a controller", "node.id=1", "log.dirs=other", "controller.quorum.voters=",
-		"controller.quorum.bootstrap.servers="+c.node(1).controller)
+		"controller.quorum.bootstrap.servers="+c.Node(1).Controller)
 	c.failsToJoin(2, "not an Apache Kafka controller", "log.dirs=another",
-		"controller.quorum.voters=1@"+c.node(1).address,
+		"controller.quorum.voters=1@"+c.Node(1).Address,
 		"initial.broker.registration.timeout.ms=1000")
 	c.awaitBrokers(1)
 
-	c.join(2)
+	c.Join(2)
 	c.awaitBrokers(1, 2)
 	if err := c.updateFeature("transaction.version", 1); !errors.Is(err, kerr.InvalidUpdateVersion) {
 		t.Errorf("a downgrade that the broker does not support: %v", err)
@@ -60,16 +60,16 @@ func TestUnsupportedClusters(t *testing.T) {
 	c.cli("Next, stop broker 1", "doctor")
 	c.cli("Healthy.", "doctor")
 
-	c.stop(syscall.SIGTERM, c.node(2))
-	c.write("data-2/meta.properties",
+	c.Stop(syscall.SIGTERM, c.Node(2))
+	c.Write("data-2/meta.properties",
 		[]byte("version=1\nnode.id=2\ncluster.id=AAAAAAAAAAAAAAAAAAAAAg\ndirectory.id=bW9sZGF1LW1peGVkLTAwMg\n"))
 	c.failsToJoin(2, "belongs to another cluster")
 }
 
 // TestKafka39 expects the cause in the log of a broker that is pointed at an old cluster.
 func TestKafka39(t *testing.T) {
-	c := newCluster(t, layout{kafka: kafkajvm.Server39(t), roles: []string{combined, broker}})
-	c.startKafka(1)
+	c := newCluster(t, layout{Kafka: kafkajvm.Server39(t), Roles: []string{combined, broker}})
+	c.StartKafka(1)
 	c.awaitBrokers(1)
 	c.failsToJoin(2, "older than Kafka 4.3")
 }
@@ -99,14 +99,19 @@ func (c *cluster) setDefaultThrough(id int, name, value string) error {
 	return kerr.ErrorForCode(must(req.RequestWith(c.context(), client.Broker(id))).Resources[0].ErrorCode)
 }
 
-// cli waits until a client command that starts from the last broker prints a text.
+// cli waits until a client command that starts from the last running broker prints a text.
 func (c *cluster) cli(want string, args ...string) {
-	c.t.Helper()
-	addresses := c.addresses()
+	c.T.Helper()
+	var address string
+	for _, m := range c.Members {
+		if m.Address != "" && m.Process != nil {
+			address = m.Address
+		}
+	}
 	c.administer(want, func(ctx context.Context, _ *kadm.Client) error {
-		cmd := exec.CommandContext(ctx, node.Binary(c.t),
-			append(args, "--bootstrap-server", addresses[len(addresses)-1])...)
-		cmd.Env = []string{"HOME=" + c.t.TempDir()}
+		cmd := exec.CommandContext(ctx, node.Binary(c.T),
+			append(args, "--bootstrap-server", address)...)
+		cmd.Env = []string{"HOME=" + c.T.TempDir()}
 		out, _ := cmd.CombinedOutput() // the exit code depends on the findings
 		return wait.Expect(strings.Contains(strings.Join(strings.Fields(string(out)), " "), want), "%v prints:\n%s",
 			args, out)
