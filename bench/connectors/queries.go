@@ -1,13 +1,9 @@
 package connectors
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"time"
@@ -68,7 +64,7 @@ func startSQL(binary, brokers, state string) (*peer.Server, error) {
 
 func createQueries(ctx context.Context, server *peer.Server) error {
 	err := server.Await(time.Minute, pollEvery, func() error {
-		return execute(ctx, server, "CREATE STREAM orders (k STRING KEY, id BIGINT, amount DOUBLE) "+
+		return server.ExecuteSQL(ctx, "CREATE STREAM orders (k STRING KEY, id BIGINT, amount DOUBLE) "+
 			"WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);")
 	})
 	for i := 0; i < queries && err == nil; i++ {
@@ -76,27 +72,7 @@ func createQueries(ctx context.Context, server *peer.Server) error {
 		if i%2 == 0 {
 			query = "CREATE TABLE q%d AS SELECT k, COUNT(*) AS n FROM orders GROUP BY k;"
 		}
-		err = execute(ctx, server, fmt.Sprintf(query, i))
-	}
-	return err
-}
-
-func execute(ctx context.Context, server *peer.Server, statement string) error {
-	body, _ := json.Marshal(map[string]string{"ksql": statement}) // strings cannot fail
-	url := "http://" + server.HTTP + "/ksql"
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	request.Header.Set("Content-Type", "application/json")
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s: %s", statement, response.Status, text)
+		err = server.ExecuteSQL(ctx, fmt.Sprintf(query, i))
 	}
 	return err
 }

@@ -1,13 +1,9 @@
 package nexmark
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -59,28 +55,10 @@ func (c Config) startMoldau(ctx context.Context, adm *kadm.Client) (*moldau, err
 		return nil, err
 	}
 	m := &moldau{Server: s, broker: c.Broker.Addr, adm: adm}
-	if err := s.Await(time.Minute, progressEvery, func() error { return m.execute(ctx, "SHOW STREAMS;") }); err != nil {
+	if err := s.Await(time.Minute, progressEvery, func() error { return m.ExecuteSQL(ctx, "SHOW STREAMS;") }); err != nil {
 		return nil, errors.Join(err, s.Stop())
 	}
 	return m, nil
-}
-
-func (m *moldau) execute(ctx context.Context, statements string) error {
-	body, _ := json.Marshal(map[string]string{"ksql": statements}) // a map of strings has a JSON form
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+m.HTTP+"/ksql", bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if body, err = io.ReadAll(resp.Body); err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%.400s", body)
-	}
-	return err
 }
 
 func (m *moldau) run(ctx context.Context, query int, input, output string) error {
@@ -91,7 +69,7 @@ func (m *moldau) run(ctx context.Context, query int, input, output string) error
 	}
 	m.drop = fmt.Sprintf("DROP %s IF EXISTS %s; DROP STREAM person; DROP STREAM auction; DROP STREAM bid; DROP TABLE side;", kind, name)
 	create := fmt.Sprintf("CREATE %s %s WITH (kafka_topic='%s', key_format='JSON') AS %s", kind, name, output, queries[query].text)
-	if err := m.execute(ctx, strings.ReplaceAll(sources, "$input", input)+create); err != nil {
+	if err := m.ExecuteSQL(ctx, strings.ReplaceAll(sources, "$input", input)+create); err != nil {
 		return err
 	}
 	if m.feed != nil {
@@ -157,7 +135,7 @@ func (m *moldau) caughtUp(ctx context.Context, name, input string) (kadm.OffsetR
 	return committed, err
 }
 
-func (m *moldau) clean(ctx context.Context) error { return m.execute(ctx, m.drop) }
+func (m *moldau) clean(ctx context.Context) error { return m.ExecuteSQL(ctx, m.drop) }
 
 func (m *moldau) cpu() (time.Duration, error) {
 	p, err := proc.Real().Process(m.PID)
