@@ -202,6 +202,11 @@ func publicationClauses() []clause {
 		{name: "publish_via_partition_root and one partition", setup: partitioned + `CREATE PUBLICATION dbz_publication FOR TABLE t WITH (publish_via_partition_root)`, config: []string{"table.include.list", "public.low"}, rejected: "include that table"},
 		{name: "publish_generated_columns none", since: 18, setup: `CREATE TABLE t (id int PRIMARY KEY, v text, g int GENERATED ALWAYS AS (id) STORED); CREATE PUBLICATION dbz_publication FOR TABLE t;` + fill},
 		{name: "DROP TABLE and ADD TABLE", setup: publish(`FOR TABLE t`), steps: []string{`ALTER PUBLICATION dbz_publication DROP TABLE t; INSERT INTO t VALUES (20, 'x')`, `ALTER PUBLICATION dbz_publication ADD TABLE t`}, warned: "does not contain public.t"},
+		{
+			name: "SET publish and back", quick: true, setup: publish(`FOR TABLE t`), warned: "may have omitted",
+			steps: []string{`ALTER PUBLICATION dbz_publication SET (publish = 'update');
+				ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete, truncate')`},
+		},
 		{name: "OWNER TO", setup: publish(`FOR TABLE t`), steps: []string{`ALTER PUBLICATION dbz_publication OWNER TO cdc`}},
 	}
 }

@@ -23,6 +23,9 @@ type inventory struct {
 	Tables map[uint32]*entry `json:"tables"`
 	// Publication is a hash of the publication's OID and of its operations, or 0 if it is not known.
 	Publication uint32 `json:"publication,omitempty"`
+	// Writer is publication.Writer, or 0 if it is not known. Options is a hash of the publication's other properties.
+	Writer  uint32 `json:"writer,omitempty"`
+	Options uint32 `json:"options,omitempty"`
 	// Keys is set if the entries have their keys.
 	Keys bool `json:"keys,omitempty"`
 	// Oldest is server.Oldest at a survey that had the same files as Tables or earlier ones. It is 0 if it is
@@ -187,6 +190,7 @@ func (v *inventory) reset(l *layout) {
 	}
 	if p := l.publication; p != nil {
 		v.Publication = hashOf(fmt.Sprint(p.OID, p.Insert, p.Update, p.Delete))
+		v.Writer, v.Options = p.Writer, hashOf(fmt.Sprint(p.Owner, p.ViaRoot, p.Generated, p.Truncate))
 	}
 	v.Tables, v.Keys, v.changed = tables, true, true
 }

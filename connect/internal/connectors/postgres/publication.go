@@ -18,6 +18,8 @@ type publication struct {
 	AllTables, ViaRoot, Owned        bool
 	Insert, Update, Delete, Truncate bool
 	Generated                        bool // stored generated columns are published
+	Owner                            uint32
+	Writer                           uint32 // the transaction that has last written the row of the publication
 }
 
 // membership describes how the publications contain a table.
@@ -44,6 +46,7 @@ func companionName(publication string) string {
 // are read through JSON.
 func (l *layout) readPublications(ctx context.Context, conn *pgconn.PgConn, main string) error {
 	found, err := queryInto[publication](ctx, conn, fmt.Sprintf(`SELECT oid::int8 AS oid, pubname AS name, puballtables AS alltables, pubviaroot AS viaroot, pg_has_role(pubowner, 'USAGE') AS owned,
+		pubowner::int8 AS owner, xmin::text::int8 AS writer,
 		pubinsert AS insert, pubupdate AS update, pubdelete AS delete, pubtruncate AS truncate, to_json(p) ->> 'pubgencols' = 's' AS generated
 		FROM pg_publication p WHERE pubname = %s OR pubname = %s AND NOT pubupdate AND NOT pubdelete`, literal(main), literal(companionName(main))))
 	if err != nil {

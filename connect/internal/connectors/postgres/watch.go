@@ -122,8 +122,15 @@ func (s *source) compare(ctx context.Context) error {
 	}
 	v := &s.inventory
 	before, newest, publication, keys, oldest := v.Tables, v.Newest, v.Publication, v.Keys, v.oldest
+	writer, options := v.Writer, v.Options
 	v.reset(s.layout)
 	defer clear(v.ignored)
+	isRewritten := writer != 0 && writer != v.Writer
+	if isRewritten && publication == v.Publication && options == v.Options {
+		// A statement without effect leaves the same trace, so a reload would repeat the rows on a guess.
+		s.coverage.Gap("the publication "+s.Config.Text("publication.name")+
+			" was altered, and may have omitted operations for a while", false)
+	}
 	if publication != 0 && publication != v.Publication {
 		s.repairAll("the publication " + s.Config.Text("publication.name") + " was replaced, or its operations were changed")
 		for _, old := range before { //det:ok entries are independent
